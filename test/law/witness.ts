@@ -4,6 +4,7 @@ import { PhysicalOffset, type QueueOffset } from '../../src/base/units.ts';
 import { topicOfLiteHome } from '../../src/broker/common/names.ts';
 import { itemIdOf } from '../../src/broker/group/core/metadata/item-ids.ts';
 import { parseDeath } from '../../src/protocol/dead-letter-origin.ts';
+import { addresseeOf } from '../../src/protocol/message/addressee.ts';
 import { MESSAGE_PROPERTY } from '../../src/protocol/message/message-properties.ts';
 import { type StoredMessage, SYS_FLAG } from '../../src/protocol/message/message-record.ts';
 import type { CommittedEntry, RecordResult } from '../../src/store/state/derived-state.ts';
@@ -55,6 +56,8 @@ export class Witness {
   readonly #watched = new Map<string, Watched[]>();
   /** By broker group and topic. */
   readonly #closed = new Set<string>();
+  /** By broker group and topic: when a client's send created it. */
+  readonly #madeMs = new Map<string, number>();
   /** The events that a failover or a restore can still undo. */
   #noted: (Origin & { readonly copy: Copy; readonly event: CopyEvent })[] = [];
 
@@ -147,8 +150,7 @@ export class Witness {
         this.#noteRemovals(all, log, record.command, { origin, cuts });
         this.#noteMoves(origin, all, record.command);
         this.#noteReading(brokerGroup, record.command);
-        this.#noteRelease(brokerGroup, record.command);
-        this.#noteStandIn(all, record.command, results[at]!);
+        this.#noteCreation(brokerGroup, log, record.command, results[at]!);
         continue;
       }
       const { message } = record;
@@ -183,11 +185,11 @@ export class Witness {
       return { brokerGroup, queueId: at.queueId, queueOffset };
     };
     const death = parseDeath(properties.get(MESSAGE_PROPERTY.death));
-    const retried = topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : null;
+    const addressee = retryAddresseeOf(message);
+    const retried = topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : addressee;
     const hostGroup = groupOfStoreHost(message.storeHost);
     const isLetter = death !== null && retried === null;
-    const isLocal =
-      this.#ledger.hasSeveral && itemIdOf(state, 'topic', topicOfLiteHome(topic) ?? topic) === 0;
+    const topicMadeMs = this.#madeMs.get(`${brokerGroup} ${topicOfLiteHome(topic) ?? topic}`);
     return {
       ...placeOf(message),
       role: isLetter ? 'letter' : retried === null ? 'original' : 'retry',
@@ -195,8 +197,9 @@ export class Witness {
       source: isLetter ? placeOf(death) : null,
       death: properties.get(MESSAGE_PROPERTY.death),
       isHeld: (sysFlag & SYS_FLAG.held) !== 0,
+      ...(addressee !== null && { isAddressed: true }),
       ...(hostGroup !== brokerGroup && { passedBy: hostGroup }),
-      ...(isLocal && { isInLocalTopic: true }),
+      ...(topicMadeMs !== undefined && { topicMadeMs }),
       bornMs,
       storedMs: this.#ledger.nowMs(),
       events: [],
@@ -227,11 +230,14 @@ export class Witness {
     }
   }
 
-  #noteRelease(brokerGroup: string, command: Command): void {
-    if (command.kind !== 'spanRelease') return;
-    const [{ group, queues, topic }, atMs] = [command, this.#ledger.nowMs()];
-    for (const { queueId } of queues)
-      this.#ledger.spanReleases.push({ brokerGroup, group, topic, queueId, atMs });
+  #noteCreation(brokerGroup: string, log: MemoryReplica, command: Command, result: RecordResult) {
+    if (command.kind !== 'topicPut' || result.kind !== 'topicPut' || !result.created) return;
+    const key = `${brokerGroup} ${command.topic}`;
+    const isOfClient =
+      TOPICS.some((each) => each === command.topic) &&
+      itemIdOf(log.state, 'topic', command.topic) === 0;
+    if (isOfClient && this.#ledger.hasSeveral) this.#madeMs.set(key, this.#ledger.nowMs());
+    else this.#madeMs.delete(key);
   }
 
   #noteMoves(origin: Origin, all: readonly Watched[], command: Command): void {
@@ -250,28 +256,6 @@ export class Witness {
       const kind = moveBy(command, each);
       const group = 'group' in command ? command.group : each.copy.group;
       if (kind !== null) this.#note(each, kind, origin, group);
-    }
-  }
-
-  #noteStandIn(all: readonly Watched[], command: Command, result: RecordResult): void {
-    if (command.kind !== 'redeliver' || result.kind !== 'redelivered' || result.outcome !== 'ok')
-      return;
-    const equal = all.find((each) => each.physicalOffset === command.physicalOffset)?.send;
-    // The command names no topic if the copy is a retry in another broker group.
-    const isHere = command.deadLetterTopic !== '';
-    const sources = isHere ? all : [...this.#watched.values()].filter((log) => log !== all).flat();
-    for (const { copy, localOffset, send, topic } of sources) {
-      const isNamed =
-        topic === (isHere ? command.deadLetterTopic : RETRY_PREFIX + command.group) &&
-        copy.queueId === command.letterQueueId &&
-        localOffset === command.letterOffset;
-      if (!isNamed || copy.isHeld || send === equal) continue;
-      if (send.token !== equal?.token || send.topic !== equal.topic) continue;
-      // The broker's copies keep the born time, and must bring back their own original.
-      if (send.copies.some(({ bornMs, role }) => role === 'original' && bornMs === copy.bornMs))
-        continue;
-      copy.standIn = { send: equal, atMs: this.#ledger.nowMs() };
-      this.#ledger.tell(send, `${command.group} [${equal.name} comes again for its ${copy.role}]`);
     }
   }
 
@@ -393,6 +377,11 @@ function moveBy(command: Command, { copy, localOffset, topic }: Watched): CopyEv
     default:
       return null;
   }
+}
+
+/** The consumer group for which a retry is stored in the consumed topic. */
+export function retryAddresseeOf(message: StoredMessage): string | null {
+  return message.properties.has(MESSAGE_PROPERTY.originMessageId) ? addresseeOf(message) : null;
 }
 
 export function originTopicOf({ properties, topic }: StoredMessage): string {

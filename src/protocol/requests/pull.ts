@@ -75,6 +75,10 @@ export const pull = defineRequest('pull', 60, {
     checkedTopicNumber: field(22, optional(u32)),
     /** The member begins the queue on its connection, at an offset that it has sought. Older versions ignore it. */
     isSeeking: field(23, optional(flag)),
+    /** The offset is from the named member's earlier requests, and is no checkpoint. Older versions ignore it. */
+    isResuming: field(24, optional(flag)),
+    /** The filter may be outdated for all but this many messages from the offset on. Older versions ignore it. */
+    knownCount: field(25, optional(u32)),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),
@@ -272,6 +276,8 @@ export const formerQueues = defineRequest('formerQueues', 1073, {
     isRewound: field(3, optional(flag)),
     /** The consumer group began in a deleted topic of this name, so a member may have a position in any queue. */
     isOlder: field(4, optional(flag)),
+    /** No consumer is still to come with a position that a restore of this broker group has lost. Older versions do not tell. */
+    isWhole: field(5, optional(flag)),
   }),
   routeBy: 'namedGroup',
 });

@@ -38,20 +38,6 @@ test('a failed classic try is stored again only after a later one has taken the 
   deepEqual([verdictOf(2_990), verdictOf(3_010)], [['twice'], []]);
 });
 
-test('an equal message that comes again for a copy settles it only by a later delivery', () => {
-  const verdictOf = (isConsumedAgain: boolean) => {
-    const story = new Story();
-    const [first, send] = [story.begin(), story.begin()];
-    const [equal, copy] = [story.store(first, 0), story.store(send, 1)];
-    story.consume(first, equal);
-    const standIn = { send: first, atMs: story.ledger.nowMs() + 1 };
-    send.copies.push({ ...copy, role: 'retry', group: READER.group, standIn });
-    if (isConsumedAgain) story.consume(first, equal);
-    return story.verdictOf((ledger) => judgeMessages(ledger, 0));
-  };
-  deepEqual([verdictOf(false), verdictOf(true)], [['unaccounted'], []]);
-});
-
 test('after a failover has lost its dead letter, a message is excused only by what became of its retry', () => {
   const verdictOf = (isRetryExpired: boolean) => {
     const story = new Story([EXPIRY]);
@@ -148,21 +134,20 @@ test('no try is resent beside its live copy, although the lost log had the messa
     deepEqual(verdict, ['twice']);
 });
 
-test('a lost try is resent beside its retry only if it is classic, and old or of another broker group', () => {
-  const verdictOf = (port: Send['port'], retriedAt: string, ageMs = 1_000) => {
+test('a lost try is resent beside its retry only if it is classic', () => {
+  const verdictOf = (port: Send['port'], retriedAt: string) => {
     const story = new Story([], true);
     story.ledger.classicRepeats = 'drop';
     const send = Object.assign(story.begin(), { port });
     const lost = story.store(send, 0);
-    lost.events.push({ kind: 'siteLoss', group: null, atMs: lost.storedMs + ageMs });
+    lost.events.push({ kind: 'siteLoss', group: null, atMs: lost.storedMs + 1_000 });
     story.store(send, 1, retriedAt);
     send.copies.push({ ...lost, storedMs: 9_000, events: [] });
     send.okMs = null;
     return story.verdictOf(judgeDuplicates);
   };
-  deepEqual([verdictOf('classic', 'broker-b'), verdictOf('classic', 'broker-a', 4_000)], [[], []]);
-  for (const verdict of [verdictOf('grpc', 'broker-b'), verdictOf('classic', 'broker-a')])
-    deepEqual(verdict, ['twice']);
+  for (const retriedAt of ['broker-a', 'broker-b'])
+    deepEqual([verdictOf('classic', retriedAt), verdictOf('grpc', retriedAt)], [[], ['twice']]);
 });
 
 test('retention excuses an overtaking only if it has removed the earlier message', () => {
@@ -233,43 +218,6 @@ test('the size limit is judged when it took the message from the member, not whe
     return story.verdictOf((ledger) => judgeMessages(ledger, 0));
   };
   deepEqual([verdictOf(false), verdictOf(true)], [['unaccounted'], []]);
-});
-
-test('a resent message is behind one that came meanwhile, even if that is lost and resent too', () => {
-  const verdictOf = (cameMeanwhile: boolean) => {
-    const story = new Story();
-    const earlier = story.begin();
-    story.happen(story.store(earlier, 0), 'siteLoss');
-    const later = story.begin();
-    const lost = story.store(later, 1);
-    if (cameMeanwhile) story.consume(later, lost);
-    story.happen(lost, 'siteLoss');
-    const { okMs } = earlier;
-    const [first, second] = [story.store(earlier, 2), story.store(later, 3)];
-    earlier.okMs = okMs;
-    story.consume(later, second);
-    story.consume(earlier, first);
-    return story.verdictOf(judgeOrder);
-  };
-  deepEqual([verdictOf(false), verdictOf(true)], [['outOfOrder'], []]);
-});
-
-test('a message group changes its queue only after the loss of its broker group, and not in a fixed topic', () => {
-  const verdictOf = (name: string, lostMs: number, isFixed = false) => {
-    const story = new Story();
-    for (const [queueId, brokerGroup] of ['broker-a', 'broker-b'].entries()) {
-      const send = story.begin();
-      send.places.push(Object.assign(story.store(send, 0, brokerGroup), { queueId }));
-    }
-    story.ledger.lostGroups.push({ name, lostMs });
-    if (isFixed) story.ledger.fixings.push({ topic: TOPIC, isNew: true, fromMs: 0, untilMs: 0 });
-    return story.verdictOf(judgeOrder);
-  };
-  // They are stored at 1 s and 2 s.
-  deepEqual(verdictOf('broker-a', 1_500), []);
-  deepEqual(verdictOf('broker-a', 2_500), ['keyMoved']);
-  deepEqual(verdictOf('broker-c', 500), ['keyMoved']);
-  deepEqual(verdictOf('broker-a', 1_500, true), ['keyMoved']);
 });
 
 test('a removal that was undone excuses only the retry that came before the failover', () => {

@@ -37,8 +37,8 @@ export interface Send extends Contents {
   pipelinedAfter?: Send;
   /** It was lost with a site, so it comes again late, and out of order. */
   isLate: boolean;
-  /** After the backup it was stored, or passed on to the broker group that was restored (restores/loss.ts). Or no disk is left of it, or reconcile took an equal send for its retry. */
-  lostBy?: 'newerThanBackup' | 'passedAfterBackup' | 'lostWithGroup' | 'droppedRepeat';
+  /** After the backup it was stored, or passed on to the broker group that was restored (restores/loss.ts). Or no disk is left of it. */
+  lostBy?: 'newerThanBackup' | 'lostWithGroup';
   /** For each try, the broker group of the node that was asked. */
   readonly asked: string[];
   /** Tries at a node that lacked the topic or had it closed for a while, and passed them to any broker group with the topic and a leader. */
@@ -84,8 +84,8 @@ export interface Copy extends Place {
   isOutbound?: true;
   /** A restored broker group still has it as an outbound hold, and passes it on in a new stream. */
   isOutboundAgain?: true;
-  /** A client had created its topic in this broker group alone, so the others tell it of no consumer. */
-  readonly isInLocalTopic?: true;
+  /** When its broker group had created the topic, if a client made it do so. */
+  readonly topicMadeMs?: number;
   /** Tells the tries of a send apart. */
   readonly bornMs: number;
   readonly storedMs: number;
@@ -94,8 +94,8 @@ export interface Copy extends Place {
   isLostWithGroup?: true;
   /** When the leader chose it for a consumer that acknowledges each message. */
   readonly handOuts: { readonly group: string; readonly atMs: number }[];
-  /** A consumer made this copy, which names no original, and the log has given back an equal message for it. */
-  standIn?: { readonly send: Send; readonly atMs: number };
+  /** This retry is in the send's own topic, where only its consumer group gets it. */
+  readonly isAddressed?: true;
 }
 
 export interface CopyEvent {
@@ -131,6 +131,8 @@ export interface Fault extends Interval {
   readonly host: string | null;
   /** It hit this node alone, and the others can go on. */
   readonly node?: string;
+  /** Every node has gone on running and answering its peers. */
+  readonly sparesNodes?: boolean;
   /** It hit one broker group, which these topics do not need when another one is asked. */
   readonly spares?: { readonly topics: readonly string[]; readonly outside: string };
 }
@@ -195,7 +197,7 @@ export interface Reader {
 export interface Delivery {
   readonly reader: Reader;
   readonly send: Send;
-  /** null: it came from a retry topic. */
+  /** null: it was a retry. */
   readonly place: Place | null;
   readonly askedMs: number;
   readonly receivedMs: number;
@@ -302,15 +304,6 @@ export interface Advance extends Interval {
   readonly queueId: number;
   readonly fromOffset: number;
   readonly toOffset: number;
-}
-
-/** The owner of a fixed queue has recorded that a consumer group has finished the earlier spans. */
-export interface SpanRelease {
-  readonly brokerGroup: string;
-  readonly group: string;
-  readonly topic: string;
-  readonly queueId: number;
-  readonly atMs: number;
 }
 
 /** A broker group has on record that a consumer group reads a topic. */

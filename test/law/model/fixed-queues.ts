@@ -1,5 +1,5 @@
 /** The offsets of a fixed queue are dense, and each is given once, whichever broker groups store them. */
-import { isAt, queuedCopiesOf } from './copies.ts';
+import { addressedCopiesOf, isAt, queuedCopiesOf } from './copies.ts';
 import type { Copy, Place, Send } from './facts.ts';
 import type { Ledger } from './ledger.ts';
 
@@ -21,11 +21,11 @@ export function judgeFixedQueues(ledger: Ledger): void {
       if (lastMs === undefined) continue;
       const [isBegun, isEnded] = [isIn(send.firstTryMs), isIn(lastMs)];
       if (!isBegun && !isEnded) continue;
-      const excuse = !isBegun ? 'topicFixedMeanwhile' : isEnded ? null : 'topicMadeAnew';
+      const excuse = isBegun && isEnded ? null : 'queuesChanged';
       if (ledger.judges(DENSE, excuse)) enter(ledger, queues, send, isIn);
     }
     const copies = sends
-      .flatMap(queuedCopiesOf)
+      .flatMap((send) => [...queuedCopiesOf(send), ...addressedCopiesOf(send)])
       .filter(({ storedMs }) => storedMs >= fixing.fromMs);
     for (const [queueId, seen] of queues) {
       const own = copies.filter((copy) => copy.queueId === queueId);
@@ -65,7 +65,7 @@ function enter(ledger: Ledger, queues: Queues, send: Send, isIn: (atMs: number) 
     return copies.length > 0 && !copies.some(({ storedMs }) => isIn(storedMs));
   };
   for (const { queueId, queueOffset } of [
-    ...places.filter((place) => !isInNextTopic(place) || ledger.judges(DENSE, 'topicMadeAnew')),
+    ...places.filter((place) => !isInNextTopic(place) || ledger.judges(DENSE, 'queuesChanged')),
     ...(isToldTruly && receipt ? [receipt] : []),
   ]) {
     if (queueId === null) continue;

@@ -11,9 +11,8 @@ import { chosenFromMs, hasReturnedSince, isRecallUndone, lettersOf } from '../mo
 import { excuseOfLostRepeat } from '../model/duplicates.ts';
 import type { CopyEvent, Delivery, Place, Reader, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
-import { mayPassForRetried } from '../model/repeats.ts';
 import { OUTLIVES } from '../model/undone.ts';
-import { sendOf } from '../witness.ts';
+import { retryAddresseeOf, sendOf } from '../witness.ts';
 
 /** Shorter than any invisible time, also after a frozen connection. */
 const PROMPT_MS = 500;
@@ -158,9 +157,6 @@ export function noteResent(ledger: Ledger, name: string, item: AssessedMessage):
   const { bornTimestampMs } = item.found.message;
   if (!item.isCommitted)
     send.uncommittedBornMs = [...(send.uncommittedBornMs ?? []), bornTimestampMs];
-  // A repeated request finds the note that the first one has left.
-  const isOmitted = item.state === 'present' || item.state === 'resentBefore';
-  if (isOmitted && mayPassForRetried(ledger, send)) send.lostBy = 'droppedRepeat';
   send.lastTryMs = ledger.nowMs();
 }
 
@@ -218,6 +214,7 @@ function trueItemsOf(
     if (item.kind !== 'message') return true;
     if (item.found.role === 'sentBack' || item.found.role === 'deadLetter') return false;
     const { message } = item.found;
+    if (retryAddresseeOf(message) !== null) return false;
     const itsTry = { brokerGroup: name, bornMs: message.bornTimestampMs };
     const isKept =
       keptTries.has(tryOf(message)) && !(send && hasReturnedSince(send, itsTry, fromMs));

@@ -20,8 +20,8 @@ export const PULL_LIMITS = {
   recheckMs: 1_000,
   /** Pause before a pull looks again at a message that another consumer has in flight. */
   heldPauseMs: 500,
-  /** Queues that one log entry rewinds after a restore. */
-  rewindsPerEntryMax: 512,
+  /** Pairs of consumer group and topic that are rewound at the same time after a restore. */
+  rewindsAtOnce: 64,
   /** Pause before a pull looks again for a span that has not begun. */
   spanPauseMs: 100,
   /** Consumer groups that one report of members creates. The next reports, or their pulls, create the others. */
@@ -88,8 +88,6 @@ export const QUEUE_LOCKS = {
 export const RETRY_HAND_OVER = {
   /** Copies that are settled together. */
   countMax: 64,
-  /** Messages with the same id that are compared to find the original of a copy that does not name it. */
-  sameIdMax: 64,
 } as const;
 
 export const RESET = {
@@ -103,6 +101,8 @@ export const RESET = {
 
 /** Limits for messages that a pulling consumer failed to consume. */
 export const SEND_BACK = {
+  /** Messages with the id of a member's copy that are read to see whether one is unfinished. */
+  sameIdMax: 64,
   /** RocketMQ's value: 10 s after the first attempt, then one level more with each attempt. */
   firstDelayLevel: 3,
   /** Retries that clients request by default. */

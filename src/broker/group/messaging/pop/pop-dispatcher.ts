@@ -12,6 +12,7 @@ import { assert } from '../../../../base/assert.ts';
 import type { QueueOffset, Term } from '../../../../base/units.ts';
 import type { Timer } from '../../../../io/clock.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { addresseeOf } from '../../../../protocol/message/addressee.ts';
 import type { GroupConfig, TopicConfig } from '../../../../store/state/derived-state.ts';
 import type { DeliveredMessage } from '../../../common/broker-api.ts';
 import { isExpected } from '../../../common/leadership-lost.ts';
@@ -22,12 +23,7 @@ import { deadLetterTopicOf } from '../../../common/names.ts';
 import { isForeign } from '../../../common/readable-bodies.ts';
 import { RecordScan, type UnreadMessage } from '../../core/consume/record-scan.ts';
 import type { GroupContext } from '../../core/context.ts';
-import {
-  type MessageKey,
-  messageKey,
-  type ReleaseLock,
-  resetKey,
-} from '../../core/leader/message-locks.ts';
+import { type MessageKey, messageKey, type ReleaseLock } from '../../core/leader/message-locks.ts';
 import { commandRecord, type EncodedRecord } from '../../core/leader/proposer.ts';
 import type { DeliveryName } from '../../core/messages/in-flight.ts';
 import { handleOf } from '../../core/messages/in-flight.ts';
@@ -282,7 +278,7 @@ export class PopDispatcher {
   }
 
   async #deliver(term: Term, all: readonly PlannedPoll[]): Promise<void> {
-    const { clock, locks, proposer, replica, time } = this.#context;
+    const { clock, positions, proposer, replica, time } = this.#context;
     const lateAtMs = clock.monotonicMs() + EXPANDING.answerMsMax;
     const topicNumber = replica.state.topicNumber(this.#options.topic);
     const planned: PlannedPoll[] = [];
@@ -301,8 +297,8 @@ export class PopDispatcher {
     const isDropped = planned.some(({ poll }) => poll.isGone || this.#isPaused(poll));
     if (isDropped || this.#hasGateClosed(planned)) return;
     // A redelivery also names the next offset. Applied after a reset, it would undo the reset and skip those messages.
-    const resetting = resetKey(this.#options.group, this.#options.topic);
-    if (locks.isLocked(resetting)) return (await locks.lock(resetting))();
+    const moving = positions.pending(this.#options);
+    if (moving !== null) return moving;
     if (wasRewound(replica.state, this.#options, planned)) return;
     const atMs = time.nowMs();
     const changing = planned.filter(({ queues }) => queues.length > 0);
@@ -351,7 +347,9 @@ export class PopDispatcher {
         idsByQueue[pick.queueId] ??
         this.#options.nextDeliveryId(term, poll.request.isClassic === true, crashCount);
       if (hasRuns) idsByQueue[pick.queueId] = deliveryId;
-      messages.push({ pick, message, deliveryId });
+      const isRetry = pick.again === null && addresseeOf(message) !== null;
+      const counted = isRetry ? { ...pick, attempt: message.reconsumeTimes + 1 } : pick;
+      messages.push({ pick: counted, message, deliveryId });
     }
     return messages;
   }

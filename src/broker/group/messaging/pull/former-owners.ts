@@ -3,7 +3,8 @@
  * name may have those queues in other groups, where running members would go on at their old offsets.
  *
  * So before a consumer group first uses a queue, the other broker groups are asked. While one is silent, a pull that
- * passes messages is refused. A member may start at the first message, and the other members are then fenced.
+ * passes messages is refused. A member may start at the first message, and the other members are then fenced until all
+ * broker groups have answered (newcomers.ts).
  */
 
 import { InFlightMap } from '../../../../base/in-flight-map.ts';
@@ -12,6 +13,7 @@ import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { FormerQueuesRequest } from '../../../../protocol/requests/pull.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { formerQueues } from '../../../../store/state/features/consumers/former-queues.ts';
+import { lostGroups } from '../../../../store/state/features/placement/lost-groups.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../../common/limits/cluster.ts';
 import {
@@ -22,10 +24,10 @@ import {
 } from '../../../common/names.ts';
 import { isOlderThanTopic, sinceMsOf } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { resetKey } from '../../core/leader/message-locks.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
 import type { MemberQueue } from './member-fence.ts';
-import { firstLeftOf, firstReadableFrom } from './pull-scan.ts';
+import { writePosition } from './position-commands.ts';
+import { firstReadableFrom } from './pull-scan.ts';
 import { RestoredOffsets } from './restored-offsets.ts';
 import { rewindUnknownGroup } from './reused-offsets.ts';
 
@@ -33,6 +35,7 @@ import { rewindUnknownGroup } from './reused-offsets.ts';
 interface FormerQueues {
   readonly queueIds: readonly number[];
   readonly isOlder?: boolean | undefined;
+  readonly isWhole?: boolean | undefined;
 }
 
 export class FormerOwners {
@@ -53,35 +56,42 @@ export class FormerOwners {
   async check(queue: MemberQueue, at: LocalOffset, epoch = 0): Promise<void> {
     await this.#restored.rewind();
     await this.#checkEarlierSpans(queue, epoch);
-    if (this.#mayBeFromDeleted(queue, at)) await resetToOwnOffset(this.#context, queue);
+    await this.#rewindIf(queue, () => this.#mayBeFromDeleted(queue, at));
     await this.#checkDeleted(queue, at, epoch);
     await rewindUnknownGroup(this.#context, queue, at);
-    await this.#followPopConsumers(queue);
+    const { pulling } = this.#context.state;
+    if (!pulling.isPulled(queue) && pulling.reset(queue) !== null)
+      await writePosition(this.#context, queue, { kind: 'follow', queueId: queue.queueId });
   }
 
-  /** Whether another broker group knows the consumer group from a deleted topic of this name, or is silent. */
-  async mayHaveNamesake({ group, topic }: GroupQueue): Promise<boolean> {
+  /**
+   * Whether another broker group may have given a member its position: in a deleted topic of this name or, if the queue has
+   * moved, in a part of its log that is lost. True if one is silent.
+   */
+  async mayHaveOldPosition({ group, queueId, topic }: GroupQueue): Promise<boolean> {
+    const { state } = this.#context;
+    const hasMoved = (state.layout(topic)?.queues[queueId]?.epoch ?? 0) > 0;
+    const [lost] = state.rows(lostGroups).rows();
+    if (hasMoved && lost !== undefined) return true;
     try {
       const former = await this.#formerElsewhere(group, topic);
-      return former.some(({ isOlder, queueIds }) => isOlder || queueIds.length > 0);
+      return former.some(
+        ({ isOlder, isWhole, queueIds }) =>
+          isOlder || queueIds.length > 0 || (hasMoved && !isWhole),
+      );
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       return true;
     }
   }
 
-  /** While nobody pulls the queue, pop consumers and replays move the group's offset away from a pending reset. */
-  async #followPopConsumers(queue: GroupQueue): Promise<void> {
-    const { proposer, state } = this.#context;
-    const { group, topic, queueId } = queue;
-    const reset = state.pulling.reset(queue);
-    if (reset === null || state.pulling.isPulled(queue)) return;
-    const { consumerOffset: queueOffset } = state.progress(group, topic, queueId);
-    const firstLeft = firstLeftOf(state, queue, state.inFlightOf(group, topic, queueId));
-    if (queueOffset <= reset && firstLeft >= reset) return;
-    const queues = [{ queueId, queueOffset }];
-    const command = { kind: 'queueReset', group, topic, queues, isDone: false } as const;
-    await proposer.proposeCommand(proposer.requireTerm(), command);
+  async #rewindIf(
+    queue: GroupQueue,
+    isStillWanted: () => boolean,
+    isInDoubt = false,
+  ): Promise<void> {
+    const intent = { kind: 'rewind', queueIds: [queue.queueId], isInDoubt, isStillWanted } as const;
+    if (isStillWanted()) await writePosition(this.#context, queue, intent);
   }
 
   /** The owner of an earlier span may have been restored. A reset here makes the member follow the one that is pending there. */
@@ -98,30 +108,32 @@ export class FormerOwners {
     const answers = await Promise.all(owners.map((owner) => this.#ask(owner, question)));
     if (!answers.some(({ isRewound }) => isRewound)) return;
     await metadata.groupForReceive(group);
-    if (this.#isUnknown(queue)) await expectReset(this.#context, queue);
+    await this.#rewindIf(queue, () => this.#isUnknown(queue));
   }
 
   async #checkDeleted(queue: MemberQueue, at: LocalOffset, epoch: number): Promise<void> {
     if (!this.#isInDoubt(queue, at, epoch)) return;
     const { metadata } = this.#context;
     const { group, topic, queueId } = queue;
+    let isSilent = false;
     try {
       const former = await this.#formerElsewhere(group, topic);
       if (!former.some(({ isOlder, queueIds }) => isOlder || queueIds.includes(queueId))) return;
     } catch (error) {
       if (!(error instanceof BrokerError) || this.#passesMessages(queue, at, epoch)) throw error;
+      isSilent = true;
     }
     await metadata.groupForReceive(group);
-    if (this.#isInDoubt(queue, at, epoch)) await resetToOwnOffset(this.#context, queue);
+    await this.#rewindIf(queue, () => this.#isInDoubt(queue, at, epoch), isSilent);
   }
 
   /**
    * A queue that was not pulled at the deletion is no former queue, but a member may have had a position in it: it had only
    * asked where to start, or pop consumers had taken over. Its consumer group is owed the whole new topic.
    */
-  #mayBeFromDeleted(queue: GroupQueue, at: LocalOffset): boolean {
+  #mayBeFromDeleted(queue: MemberQueue, at: LocalOffset): boolean {
     const { state } = this.#context;
-    return this.#passesMessages(queue, at, 0) && isOlderThanTopic(state, queue.group, queue.topic);
+    return this.#mayBeFormer(queue, at, 0) && isOlderThanTopic(state, queue.group, queue.topic);
   }
 
   #isUnknown(queue: GroupQueue): boolean {
@@ -131,8 +143,11 @@ export class FormerOwners {
   }
 
   #isInDoubt(queue: MemberQueue, at: LocalOffset, epoch: number): boolean {
-    const mayBeFormer = this.#passesMessages(queue, at, epoch) || this.#isFirstMember(queue);
-    return mayBeFormer && this.#context.brokerGroups().groups.length > 1;
+    return this.#mayBeFormer(queue, at, epoch) && this.#context.brokerGroups().groups.length > 1;
+  }
+
+  #mayBeFormer(queue: MemberQueue, at: LocalOffset, epoch: number): boolean {
+    return this.#passesMessages(queue, at, epoch) || this.#isFirstMember(queue);
   }
 
   /** After it the queue is known, so nobody would ask on behalf of a paused member that has an old offset. */
@@ -205,16 +220,5 @@ export async function expectReset(context: GroupContext, queue: GroupQueue): Pro
   const { state } = context;
   const { group, topic, queueId } = queue;
   const isKnown = state.group(group) !== null && state.layout(topic)?.queues[queueId] !== undefined;
-  if (isKnown) await resetToOwnOffset(context, queue);
-}
-
-/** Waits for a reset that is on its way into the log, and leaves a pending one as it is. */
-function resetToOwnOffset({ locks, proposer, state }: GroupContext, queue: GroupQueue) {
-  const { group, topic, queueId } = queue;
-  return locks.withLock(resetKey(group, topic), async () => {
-    if (state.pulling.reset(queue) !== null) return;
-    const queues = [{ queueId, queueOffset: state.progress(group, topic, queueId).consumerOffset }];
-    const command = { kind: 'queueReset', group, topic, queues, isDone: false } as const;
-    await proposer.proposeCommand(proposer.requireTerm(), command);
-  });
+  if (isKnown) await writePosition(context, queue, { kind: 'rewind', queueIds: [queueId] });
 }

@@ -19,21 +19,26 @@ import { firstStoredFrom, queueOf } from '../../core/messages/queues.ts';
 import { shownOffsetOf } from '../../core/messages/shown-message.ts';
 import { requireNotDeleted } from '../../core/metadata/item-ids.ts';
 import { topicNotFound } from '../../core/metadata/metadata.ts';
+import type { PutBack } from '../put-back/put-back.ts';
 import { ClusterStarts } from './cluster-starts.ts';
-import { takesCopy } from './copy-source.ts';
+import { copyIn, takesCopy } from './copy-source.ts';
 import { expectReset, formerQueuesOf } from './former-owners.ts';
 import { GroupMemberTable, type SharedClientId } from './group-members.ts';
-import { GroupOffsets } from './group-offsets.ts';
 import { watchInheritance } from './inherited-locks.ts';
-import { judgedIn } from './member-fence.ts';
+import { writePosition } from './position-commands.ts';
 import { PullMessages } from './pull-messages.ts';
 import { PullPlaces } from './pull-places.ts';
+import { savedOffsetOf } from './pull-scan.ts';
 import { PullTurns } from './pull-turns.ts';
 import { lockQueues } from './queue-locks.ts';
 import { QueueNames } from './queue-names.ts';
 import { QueueReader } from './queue-reader.ts';
-import { copyIn, RetryHandOver, type StoreAsOriginal } from './retry-hand-over.ts';
-import { rewindPassedSpans, rewindPassingBroadcaster } from './reused-offsets.ts';
+import { RetryHandOver } from './retry-hand-over.ts';
+import {
+  mayHaveLostPositions,
+  rewindPassedSpans,
+  rewindPassingBroadcaster,
+} from './reused-offsets.ts';
 import { SendBack } from './send-back.ts';
 import { expectMembers, putAtSpans } from './span-offsets.ts';
 import { pullAtSpan } from './span-pulls.ts';
@@ -56,7 +61,6 @@ export class Pulling {
   readonly turns: PullTurns;
   readonly retries: UnreadRetries;
   readonly sendingBack: SendBack;
-  readonly offsets: GroupOffsets;
   readonly reader: QueueReader;
   readonly places: PullPlaces;
   readonly pulls: PullMessages;
@@ -66,17 +70,16 @@ export class Pulling {
   readonly #starts: ClusterStarts;
   readonly #handOver: RetryHandOver;
 
-  constructor(context: GroupContext, meters: Meters, storeAsOriginal: StoreAsOriginal) {
+  constructor(context: GroupContext, meters: Meters, putBack: PutBack) {
     this.#context = context;
     this.#members = new GroupMemberTable(context);
     this.turns = new PullTurns(context, this.#members, (group, topic) => {
       context.wake(group, topic);
       this.#handOver.begin(group);
     });
-    this.#handOver = new RetryHandOver(context, this.turns, storeAsOriginal);
+    this.#handOver = new RetryHandOver(context, this.turns, putBack);
     this.retries = new UnreadRetries(context, this.turns, this.#handOver);
     this.sendingBack = new SendBack(context);
-    this.offsets = new GroupOffsets(context);
     this.reader = new QueueReader(context);
     this.places = new PullPlaces(context, this.reader, meters);
     this.pulls = new PullMessages(context, this.turns, this.reader, this.places);
@@ -180,11 +183,11 @@ export class Pulling {
     await fence.noteSave(request);
     // A member with slow listeners stops pulling its retries, but goes on saving their offset.
     if (groupOfRetryTopic(topic) === group) this.turns.note(request);
-    const [judged, verdict] = [judgedIn(state, request), fence.judgeSave(request, queueOffset)];
-    if (verdict.kind !== 'ignore')
-      await this.offsets.putInEpoch({ ...request, queueOffset }, judged);
+    const judge = () => fence.judgeSave(request, queueOffset);
+    const intent = { kind: 'save', queueId, at: queueOffset, judge } as const;
+    const { verdict } = await writePosition(this.#context, request, intent);
     await subscribers.savesOffset(request);
-    const isFenced = verdict.kind === 'ignore' && verdict.by === 'epoch';
+    const isFenced = verdict?.kind === 'ignore' && verdict.by === 'epoch';
     return { kind: 'offsetKept', ...(isFenced && { isFenced }) };
   }
 
@@ -201,6 +204,7 @@ export class Pulling {
       ...(sinceMs !== null && { sinceMs }),
       ...(isRewound && { isRewound }),
       ...(isOlder && { isOlder }),
+      ...(!mayHaveLostPositions(this.#context) && { isWhole: true }),
     };
   }
 
@@ -208,7 +212,7 @@ export class Pulling {
     request: OffsetGetRequest,
   ): AnswerTo<OffsetGetRequest> | Promise<AnswerTo<OffsetGetRequest>> {
     const { state } = this.#context;
-    const local = this.offsets.get(request);
+    const local = savedOffsetOf(state, request);
     this.places.newcomers.meet(request);
     const queueOffset =
       local === null ? null : shownOffsetOf(state, { ...request, queueOffset: local });
@@ -229,7 +233,8 @@ export class Pulling {
         kind: 'retryReaders',
         ...this.retries.readersOf(group),
       })),
-      retryRedeliver: read((request) => this.#handOver.redeliver(request)),
+      // A leader before 0.6.0 asks, and then makes a dead letter of its copy.
+      retryRedeliver: read(async () => ({ kind: 'retryRedelivered', outcome: 'absent' })),
       copySource: read(async ({ group, record }) => ({
         kind: 'copySource',
         isSource: await takesCopy(this.#context, group, copyIn(record)),

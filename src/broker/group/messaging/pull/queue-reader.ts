@@ -1,10 +1,12 @@
 /** Reads the messages of one pull from this node's applied state and log. It writes nothing, so followers use it too. */
+
 import {
   advance,
   type LocalOffset,
   type PhysicalOffset,
   QueueOffset,
 } from '../../../../base/units.ts';
+import { failureCountOf } from '../../../../protocol/message/addressee.ts';
 import {
   decodeMessageRecord,
   encodePlacedRecord,
@@ -51,7 +53,7 @@ export class QueueReader {
     return unit === null ? 0 : this.#endOffset - unit.physicalOffset;
   }
 
-  /** @param skipEnd the end of the queue when the pull arrived; the filter skips no later message (`STOPPED`) */
+  /** @param skipEnd the filter skips no message from this offset on (`STOPPED`) */
   async read(
     request: LocalPull,
     matcher: Matcher,
@@ -107,6 +109,6 @@ function isMatch(matcher: Matcher, { unit }: FoundUnit, record: Uint8Array): boo
 /** Writes the attempts that pop consumers have made into the record. */
 function withAttempts(record: Uint8Array, attempts: number): Uint8Array {
   const message = decodeMessageRecord(record);
-  const reconsumeTimes = message.reconsumeTimes + attempts;
+  const reconsumeTimes = failureCountOf(message, attempts);
   return encodePlacedRecord({ ...message, reconsumeTimes });
 }
