@@ -24,9 +24,17 @@ export function judgeFixedQueues(ledger: Ledger): void {
       const excuse = isBegun && isEnded ? null : 'queuesChanged';
       if (ledger.judges(DENSE, excuse)) enter(ledger, queues, send, isIn);
     }
+    // After a failover, the next topic of that name may have offsets that this one has jumped over.
+    const { untilMs: deletedMs = Infinity } =
+      ledger.decisions.find(
+        (each) =>
+          each.kind === 'topicDeletion' &&
+          each.topic === fixing.topic &&
+          each.fromMs >= fixing.untilMs,
+      ) ?? {};
     const copies = sends
       .flatMap((send) => [...queuedCopiesOf(send), ...addressedCopiesOf(send)])
-      .filter(({ storedMs }) => storedMs >= fixing.fromMs);
+      .filter(({ storedMs }) => storedMs >= fixing.fromMs && storedMs <= deletedMs);
     for (const [queueId, seen] of queues) {
       const own = copies.filter((copy) => copy.queueId === queueId);
       const gap = firstGapOf(ledger, [...(fixing.isNew ? [-1] : []), ...seen.keys()], own);

@@ -5,7 +5,6 @@
 import { Term } from '../../../src/base/units.ts';
 import type { CommittedEntry } from '../../../src/store/state/derived-state.ts';
 import type { Command } from '../../../src/store/state/features/commands.ts';
-import { recordsOf } from '../../../src/store/state/features/records.ts';
 import { MemoryReplica } from '../../broker/memory-replica.ts';
 import { asFault, trouble } from '../features/faults.ts';
 import type { Feature, Stage } from '../features/feature.ts';
@@ -14,7 +13,7 @@ import { isDisturbed } from '../features/replicas.ts';
 import { sendBurst } from '../features/sends.ts';
 import { ANSWER_MS_MAX } from '../model/facts.ts';
 import { endLostExpiries } from '../sites/disaster.ts';
-import { allowForLoss } from '../sites/loss.ts';
+import { allowForLoss, commandsIn } from '../sites/loss.ts';
 import type { BrokerGroup } from '../world/broker-group.ts';
 import type { GroupLogs } from '../world/cluster.ts';
 import { IdealGroup } from '../world/ideal-group.ts';
@@ -261,10 +260,4 @@ class Drill {
 /** Other faults end by starting a node or electing a leader. */
 function isCalm(group: BrokerGroup): boolean {
   return group.isWhole && group.leader !== null && group.lagging === null && !isDisturbed(group);
-}
-
-function commandsIn(entries: readonly CommittedEntry[]): readonly Command[] {
-  return entries
-    .flatMap(({ payload, type }) => (type === 'data' ? [...recordsOf(payload)] : []))
-    .flatMap((record) => (record.kind === 'command' ? record.command : []));
 }

@@ -6,21 +6,24 @@
 import { Term } from '../../../src/base/units.ts';
 import type { AssessedItem } from '../../../src/cli/site/reconcile/run.ts';
 import { firstTermOf, incarnationOf } from '../../../src/raft/incarnation.ts';
+import type { Command } from '../../../src/store/state/features/commands.ts';
 import { MemoryReplica } from '../../broker/memory-replica.ts';
-import { ACCESS, GUESTS } from '../features/access.ts';
+import { ACCESS, GUESTS, MISSED_REVOCATION } from '../features/access.ts';
 import { SETTLE_MS } from '../features/decisions.ts';
 import { aimMsOf, asFault, trouble } from '../features/faults.ts';
 import type { Feature, Stage } from '../features/feature.ts';
 import { retire, SWEEP } from '../features/moves.ts';
 import { resumeAgain } from '../features/pauses.ts';
 import { sendBurst } from '../features/sends.ts';
+import type { Decision } from '../model/facts.ts';
 import { IdealGroup } from '../world/ideal-group.ts';
 import { patience } from '../world/patience.ts';
-import { allowForLoss, judgeLists, type Loss, type LostGroup } from './loss.ts';
+import { allowForLoss, commandsIn, judgeLists, type Loss, type LostGroup } from './loss.ts';
 import { known, readDisks, reconcile } from './reconcile.ts';
 
 const LAGS_MS = [0, 300, 5_000, 15_000, 30_000];
 const PAUSE_MS_MAX = 20_000;
+const CATCH_UP_MS = 1_000;
 
 /** Changes the list, to plant a bug. */
 export type Tamper = (items: readonly AssessedItem[]) => readonly AssessedItem[];
@@ -43,10 +46,19 @@ export const NOT_WITH_SITES = [
   // A failover can lose a user, or its removal.
   ACCESS.name,
   GUESTS.name,
+  MISSED_REVOCATION.name,
 ];
 
+/** A full run that loses a site has these after all, because its standbys catch up with each of their commands. */
+const NEVER_LOST = {
+  features: ['topic made anew', 'group made anew', ACCESS.name],
+  commands: new Set<Command['kind']>(['topicDelete', 'groupDelete', 'userPut', 'accessRulePut']),
+};
+
 export function withSites(features: readonly string[]): readonly string[] {
-  const kept = features.filter((name) => !NOT_WITH_SITES.includes(name));
+  const kept = features.filter(
+    (name) => !NOT_WITH_SITES.includes(name) || NEVER_LOST.features.includes(name),
+  );
   return [...kept, ...(features.includes('retirement') ? [RETIRED_AFTER] : []), SITE_LOST];
 }
 
@@ -147,6 +159,24 @@ async function beginLag(stage: Stage) {
   return { doomed, first, fromMs, ideal, keptCounts, names, standbys };
 }
 
+/** Whether the standbys would lack a part of a deletion, of the creation that follows it, or of the set-up of access control. */
+function lacksTooMuch({ groups, ledger }: Stage, { doomed, fromMs, keptCounts }: Lag): boolean {
+  const isBarred = (command: Command) =>
+    NEVER_LOST.commands.has(command.kind) ||
+    (command.kind === 'admin' && command.deed.kind === 'require');
+  const isRecent = (each: Decision) =>
+    (each.kind === 'topicDeletion' && each.remade.atMs >= fromMs) ||
+    (each.kind === 'groupDeletion' &&
+      (each.untilMs >= fromMs ||
+        groups.some(({ isClosed, name }) => isClosed && name === each.group)));
+  return (
+    ledger.decisions.some(isRecent) ||
+    doomed.some(({ options }, at) =>
+      commandsIn(options.log.applied.slice(keptCounts[at])).some(isBarred),
+    )
+  );
+}
+
 async function loseSite(stage: Stage, lag: Lag): Promise<Loss> {
   const { cluster, ledger, random, timeline } = stage;
   const { doomed, first, fromMs, ideal, keptCounts, names, standbys } = lag;
@@ -159,6 +189,10 @@ async function loseSite(stage: Stage, lag: Lag): Promise<Loss> {
   for (let ms = 0; !isReady() || (ms < aimMsOf(stage) && first.options.log.openCount === 0); ms++) {
     goOn(`${names} have not recovered from their faults`);
     await timeline.sleep(isReady() ? 1 : 100);
+  }
+  if (lacksTooMuch(stage, lag)) {
+    await timeline.sleep(CATCH_UP_MS);
+    return loseSite(stage, await beginLag(stage));
   }
   const terms = cluster.groups.map(({ options }) => options.log.term());
   const lost: LostGroup[] = [];

@@ -5,6 +5,7 @@ import { messageIdOf, type StoredMessage } from '../../../src/protocol/message/m
 import { incarnationOf } from '../../../src/raft/incarnation.ts';
 import type { StoredEntry } from '../../../src/store/log/commit-log.ts';
 import type { CommittedEntry } from '../../../src/store/state/derived-state.ts';
+import type { Command } from '../../../src/store/state/features/commands.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
 import { chosenFromMs, hasReturnedSince, isRecallUndone, lettersOf } from '../model/copies.ts';
@@ -233,6 +234,12 @@ export function messagesIn(entries: readonly CommittedEntry[]): readonly StoredM
       record.kind === 'message' ? [record.message] : [],
     ),
   );
+}
+
+export function commandsIn(entries: readonly CommittedEntry[]): readonly Command[] {
+  return entries
+    .flatMap(({ payload, type }) => (type === 'data' ? [...recordsOf(payload)] : []))
+    .flatMap((record) => (record.kind === 'command' ? record.command : []));
 }
 
 /** The same for a message and every copy that a broker makes of it. */
