@@ -37,11 +37,16 @@ export function judgeResentLetter(
   const isReplayed = ledger.readers.some(
     (reader) => ledger.accountOf(reader, send).replays.length > 0,
   );
-  // A lost log that has the letter twice had the message die twice.
+  // A lost log that has the letter twice, also once before the fork, had the message die twice.
   const lostMs = equal.flatMap(({ events }) =>
     events.flatMap(({ atMs, kind }) => (kind === 'siteLoss' ? atMs : [])),
   );
-  const hasDiedAgain = new Set(lostMs).size < lostMs.length;
+  const followsKept = (copy: Copy) =>
+    hasEvent(copy, 'siteLoss') &&
+    kept.some(
+      ({ brokerGroup, storedMs }) => brokerGroup === copy.brokerGroup && storedMs < copy.storedMs,
+    );
+  const hasDiedAgain = new Set(lostMs).size < lostMs.length || equal.some(followsKept);
   if (
     !ledger.judges(
       'a lost letter is stored once',

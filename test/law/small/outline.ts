@@ -148,8 +148,9 @@ export class Outline {
   /** Puts one of these anywhere after the first step. */
   insert(choice: Choice): void {
     const { random } = this;
-    const at = 1 + random.below(this.#drafts.length);
-    const id = this.#drafts[at - 1]!.id + 1;
+    const at = 1 + random.below(Math.max(1, this.#drafts.length));
+    // A plot has no step at all if its messages need what the world lacks.
+    const id = (this.#drafts[at - 1]?.id ?? 0) + 1;
     const feature = this.#pick(choice);
     if (feature === null || this.#drafts[at]?.id === id) return;
     const after = () => id + ID_STRIDE * random.below(5) + ID_STRIDE - 1;

@@ -6,6 +6,7 @@ import { Prng } from '../../prng.ts';
 import { asFault, trouble } from '../features/faults.ts';
 import type { Feature, Stage } from '../features/feature.ts';
 import { withStream } from '../stage.ts';
+import { isAction } from './actions.ts';
 import type { Hold, SmallScript, Step } from './script.ts';
 import { hasGap } from './worst-moment.ts';
 
@@ -16,6 +17,8 @@ const IDLE_WAITS = ['readPosition', 'membersReport', 'heartbeat', 'catalogueRead
 const IDLE_ODDS = 16;
 /** For the last step to end or pause, and again after each pause that is left. */
 const LAST_PATIENCE_MS = 6_000;
+/** A transaction that stays open through all its checks waits for an operator, and the law has none for that. */
+const MESSAGE_OPEN_MS_MAX = 60_000;
 const BLOCKED_MS = 8_000;
 
 interface Activity {
@@ -86,9 +89,10 @@ export class Steps {
     const activity = { openCount: 0, pauseCount: 0, isBlocked: false };
     this.#activities.push(activity);
     const ends = [...(step.until ?? [])];
+    const openMsMax = isAction(step.feature) ? undefined : MESSAGE_OPEN_MS_MAX;
     const own: Pick<Stage, 'linger' | 'meanwhile'> = {
       linger: (work) => this.#stage.linger(() => this.#track(activity, work())),
-      meanwhile: () => this.#pause([activity], ends.shift() ?? 0),
+      meanwhile: () => this.#pause([activity], ends.shift() ?? 0, openMsMax),
     };
     const stage = Object.assign(withStream(this.#stage, this.#script.seed, `step ${step.id}`), own);
     stage.ledger.tell(null, `step ${step.id}: ${step.feature}`);
