@@ -256,7 +256,10 @@ function keptSeatOf({ isSmall }: Stage, seats: readonly Seat[], random: Prng): S
 function drainMsMinOf({ isSmall, ledger }: Stage): number {
   const isWithdrawn = ({ recall, transaction }: Send) =>
     recall !== null || transaction?.outcome === 'rollback';
-  if (!isSmall) return DRAIN_MS_MIN;
+  // Its check waits for the next heartbeat of a producer.
+  const isUnchecked = ({ copies, transaction }: Send) =>
+    transaction?.outcome === 'rollback' && copies.some(({ events }) => events.length === 0);
+  if (!isSmall || ledger.sends.some(isUnchecked)) return DRAIN_MS_MIN;
   return ledger.sends.some(isWithdrawn) ? SMALL_DRAIN_MS_MIN : 0;
 }
 

@@ -140,9 +140,9 @@ export async function replayLetter(stage: Stage, isCopy: boolean): Promise<boole
   const { cluster, groups, ledger, operator, random, timeline } = stage;
   const group = random.pick(groups);
   const logs = new Map(cluster.groups.map(({ options }) => [options.name, options.log]));
-  // The model would take the copy of an ordered message for one that is out of order.
+  // The model would take the copy of an ordered message for one that is out of order, and counts no tries of an operator.
   const letters = (await operator.listLetters(group)).filter(
-    ({ send }) => !isCopy || (send.key === null && !send.isLite),
+    ({ send }) => !isCopy || (send.key === null && !send.isLite && !send.isPutBackAgain),
   );
   if (letters.length === 0) return false;
   const { brokerGroup, letter, seen, send } = random.pick(letters);

@@ -347,6 +347,9 @@ function isPassedAgain(ledger: Ledger, { copies }: Send, copy: Copy): boolean {
     each.brokerGroup === (copy.passedBy ?? each.brokerGroup) &&
     each.storedMs <= copy.storedMs &&
     lostMsOf(each) > (loss?.untilMs ?? 0);
+  // The copy that a restore found outbound may itself be lost since.
+  if (copies.some(({ bornMs, isOutboundAgain }) => isOutboundAgain && bornMs === copy.bornMs))
+    return true;
   return isPassingLost(ledger, copy) && copies.some(isKeptHold);
 }
 
