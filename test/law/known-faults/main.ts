@@ -1,9 +1,12 @@
 /**
  * Measures a search by the known faults that it finds (docs/testing/simulators.md#what-a-search-finds):
  *
- *     git restore --source 6070a3da src && git apply test/law/known-faults/faults.patch && node tools/build.mjs --modules
+ *     git checkout a4811896 && git restore --source 6070a3da src
+ *     git restore --source f243212b test/law/clients/grpc-wire.ts
+ *     git apply test/law/known-faults/faults.patch && node tools/build.mjs --modules
  *     node dist/test/law/known-faults/main.js [--small] [--from S] [--minutes N]
  *
+ * Later versions of the law demand what that source does not keep yet.
  * The patch puts each fault behind a switch, which the code consults only where the fault makes a difference. Runs are
  * deterministic, so one search without any fault shows which seeds have to be repeated with each.
  */
