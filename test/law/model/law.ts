@@ -94,10 +94,14 @@ function endSince(ledger: Ledger, debt: Debt, { fromMs }: Interval): Fate | null
 
 /** The reader may have passed the message on to its retry topic or its dead letters. */
 function takerOfPassed(ledger: Ledger, debt: Debt, owed: Interval): Fate | null {
+  const { receivedMs } = ledger.accountOf(debt.reader, debt.send);
+  // A retry that is still held also stands for a later failure of the same record.
+  const hasWaited = ({ events, isHeld }: Copy) =>
+    isHeld && receivedMs.some((ms) => ms >= owed.fromMs && events.every(({ atMs }) => atMs >= ms));
   const passed = debt.send.copies.findLast(
     (copy) =>
       copy.group === debt.reader.group &&
-      copy.storedMs >= owed.fromMs &&
+      (copy.storedMs >= owed.fromMs || hasWaited(copy)) &&
       !hasEvent(copy, 'siteLoss'),
   );
   return passed === undefined ? null : takerOf(ledger, debt, owed, passed);
