@@ -86,7 +86,8 @@ export class FrameConnection implements FrameHolder {
     stream.on('error', () => {});
     stream.once('close', () => {
       this.#hold(0);
-      options.onClose();
+      if (takesTurns(stream)) options.port.turns.runInTurn(options.onClose);
+      else options.onClose();
     });
   }
 
@@ -172,12 +173,10 @@ export class FrameConnection implements FrameHolder {
   #onData(chunk: Buffer): void {
     const { clock, turns } = this.#options.port;
     const stream = this.#stream;
-    // Only sockets are read ahead of the timers.
-    const takesTurns = 'remoteAddress' in stream;
     const sliceBytes = turns.isContended ? SLICE_BYTES : chunk.length;
     for (let at = 0; at < chunk.length && !stream.destroyed; at += sliceBytes) {
       const rest = at === 0 ? chunk : chunk.subarray(at);
-      if (takesTurns && turns.defers(stream, rest, clock.monotonicMs(), this.user)) return;
+      if (takesTurns(stream) && turns.defers(stream, rest, clock.monotonicMs(), this.user)) return;
       this.#read(rest.length <= sliceBytes ? rest : rest.subarray(0, sliceBytes));
     }
   }
@@ -308,6 +307,11 @@ export class FrameConnection implements FrameHolder {
     const isFull = this.#openCount >= this.#options.openMax || this.#stream.writableNeedDrain;
     if (!isFull && this.#stream.isPaused()) this.#stream.resume();
   }
+}
+
+/** Only sockets are served ahead of the timers. */
+function takesTurns(stream: Duplex): boolean {
+  return 'remoteAddress' in stream;
 }
 
 function withinLimits(answer: FrameAnswer): FrameAnswer {

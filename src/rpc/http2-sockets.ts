@@ -124,13 +124,13 @@ class SocketWire implements Wire {
     socket.on('end', () => {
       const { hasServedOneCall, isClosed } = this.#connection;
       if (!isClosed) this.parting = hasServedOneCall ? 'afterOneCall' : 'inOrder';
-      this.#connection.close();
+      host.turns.runInTurn(() => this.#connection.close());
     });
     socket.on('error', () => {
       this.parting = 'broken';
-      this.destroy();
+      socket.destroy();
     });
-    socket.on('close', () => this.destroy());
+    socket.on('close', () => host.turns.runInTurn(() => this.destroy()));
     socket.resume();
   }
 

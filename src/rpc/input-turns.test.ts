@@ -2,7 +2,7 @@ import { deepEqual, ok } from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { ManualClock, settled } from '../../test/memory/manual-clock.ts';
-import { InputTurns } from './input-turns.ts';
+import { InputTurns, TIMERS_LATE_MS_MAX } from './input-turns.ts';
 
 /** Each chunk takes `workMs` of a thread that runs its timers only when the input pauses. */
 async function turnsOf(workMs: number, streamCount: number, otherAt = -1): Promise<string[][]> {
@@ -36,4 +36,19 @@ test('another user does not wait for all connections of the first', async () => 
 
 test('quick input never waits', async () => {
   deepEqual((await turnsOf(0.01, 1_000)).length, 1);
+});
+
+test('the ends of many connections let the timers run between them', () => {
+  const clock = new ManualClock();
+  const turns = new InputTurns(clock);
+  const events: string[] = [];
+  clock.setTimer(1, () => events.push('heartbeat'));
+  for (const name of ['a', 'b', 'c']) {
+    turns.runInTurn(() => {
+      events.push(name);
+      clock.jump(2 * TIMERS_LATE_MS_MAX);
+    });
+  }
+  clock.advance(1_000);
+  deepEqual(events, ['a', 'heartbeat', 'b', 'c']);
 });

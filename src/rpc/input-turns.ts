@@ -24,15 +24,25 @@ export class InputTurns {
 
   /** @returns true if the chunk was put back. The stream then emits it again in a later turn */
   defers(stream: Duplex, chunk: Buffer, nowMs: number, user: string): boolean {
-    if (this.#timer === null) {
-      this.#timer = this.#clock.setTimer(PERIOD_MS, this.#resume);
-      this.#lateAtMs = nowMs + PERIOD_MS + TIMERS_LATE_MS_MAX;
-    }
-    if (nowMs < this.#lateAtMs) return false;
+    if (!this.#isLate(nowMs)) return false;
     stream.pause();
     stream.unshift(chunk);
     this.#waiting.set(user, (this.#waiting.get(user) ?? new Set<Duplex>()).add(stream));
     return true;
+  }
+
+  /** For the end of a connection, which cancels thousands of calls. A client can end all its connections at once. */
+  runInTurn(work: () => void): void {
+    if (!this.#isLate(this.#clock.monotonicMs())) work();
+    else this.#clock.setTimer(PERIOD_MS, () => this.runInTurn(work));
+  }
+
+  #isLate(nowMs: number): boolean {
+    if (this.#timer === null) {
+      this.#timer = this.#clock.setTimer(PERIOD_MS, this.#resume);
+      this.#lateAtMs = nowMs + PERIOD_MS + TIMERS_LATE_MS_MAX;
+    }
+    return nowMs >= this.#lateAtMs;
   }
 
   readonly #resume = (): void => {
