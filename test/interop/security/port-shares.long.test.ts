@@ -7,12 +7,19 @@ import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { after, before, suite, type TestContext, test } from 'node:test';
 import { KIB, MIB } from '../../../src/base/sizes.ts';
+import { LEADER_SHARES } from '../../../src/broker/common/limits/consume.ts';
+import { CLASSIC_SHARES, REMOTING_LIMITS } from '../../../src/broker/front/classic/limits.ts';
 import { CLIENT_STREAMS } from '../../../src/broker/front/grpc/limits.ts';
+import { REQUEST_CODE } from '../../../src/protocol/remoting/codes.ts';
+import { encodeFrames, type Frame } from '../../../src/protocol/remoting/frame.ts';
+import { FRAME_LIMITS } from '../../../src/protocol/remoting/limits.ts';
+import { PULL_FLAG } from '../../../src/protocol/remoting/requests.ts';
 import { serviceDefinition } from '../../../src/protocol/schema.ts';
 import { signedHeaders } from '../../../src/protocol/security/signature.ts';
 import { FLAG, FRAME } from '../../../src/rpc/http2/frames.ts';
 import { encodeFields } from '../../../src/rpc/http2/hpack.ts';
 import { AUTHENTICATED_LIMITS, PORT_SHARES } from '../../../src/rpc/http2/limits.ts';
+import { signedFields } from '../../broker/classic-client.ts';
 import * as wire from '../../http2/wire.ts';
 import { AccessScene, APP } from '../helpers/access-scene.ts';
 import { inTime } from '../helpers/deadline.ts';
@@ -55,14 +62,68 @@ function calls(method: string, count: number, clientIdOf: (id: number) => string
   return Buffer.concat([wire.GREETING, headers, wire.frame(FRAME.ping, 0, 0, Buffer.from(LAST))]);
 }
 
+function request(code: number, fields: Record<string, string | number>, body = ''): Buffer {
+  const texts = Object.entries(signedFields(APP, fields, body));
+  const frame: Frame = {
+    form: 'json',
+    code,
+    opaque: 1,
+    isResponse: false,
+    isOneway: false,
+    language: 'JAVA',
+    version: 479,
+    remark: null,
+    fields: new Map(texts.map(([name, value]) => [name, String(value)])),
+    body: Buffer.from(body),
+  };
+  return Buffer.concat(encodeFrames([frame]));
+}
+
+/** Its refusal quotes the type. */
+const LAST_REQUEST = request(
+  REQUEST_CODE.checkClientConfig,
+  {},
+  JSON.stringify({ subscriptionData: { expressionType: LAST } }),
+);
+
+function pulls(count: number): Buffer {
+  const pull = request(REQUEST_CODE.pullMessage, {
+    consumerGroup: 'waiting',
+    topic: 'idle',
+    queueId: 0,
+    queueOffset: 0,
+    maxMsgNums: 1,
+    commitOffset: 0,
+    sysFlag: PULL_FLAG.subscription | PULL_FLAG.suspend,
+    subscription: '*',
+    subVersion: 0,
+    suspendTimeoutMillis: REMOTING_LIMITS.pullWaitMsMax,
+  });
+  return Buffer.concat([Buffer.alloc(count * pull.length, pull), LAST_REQUEST]);
+}
+
+function heartbeat(at: number): Buffer {
+  const consumerDataSet = Array.from(
+    { length: REMOTING_LIMITS.groupsPerClientMax },
+    (_, group) => ({
+      groupName: `g${group}`,
+    }),
+  );
+  const body = JSON.stringify({ clientID: `c${at}`, consumerDataSet });
+  return Buffer.concat([request(REQUEST_CODE.heartbeat, {}, body), LAST_REQUEST]);
+}
+
 interface Flood {
   readonly port: 'grpc' | 'remoting';
   readonly connectionCount: number;
   /** What the connections send, in turn. */
   readonly make: () => readonly Buffer[];
-  readonly refusal: RegExp;
+  /** null: connections are closed without a word. */
+  readonly refusal: RegExp | null;
 }
 
+const streamersCount = (TIMES * PORT_SHARES.streams.userMax) / callsMax;
+const membersCount = CLASSIC_SHARES.memberships.userMax / REMOTING_LIMITS.groupsPerClientMax;
 const FLOODS: Readonly<Record<string, Flood>> = {
   'Telemetry streams with one client id': {
     port: 'grpc',
@@ -76,10 +137,44 @@ const FLOODS: Readonly<Record<string, Flood>> = {
     make: () => [calls('sendMessage', callsMax, () => 'one')],
     refusal: /limit%20of%2050000%20open%20calls/,
   },
+  'Telemetry streams of many clients': {
+    port: 'grpc',
+    connectionCount: streamersCount,
+    make: () => {
+      const form = calls('telemetry', callsMax, (id) => `host###@${id}`).toString('latin1');
+      return Array.from({ length: streamersCount }, (_, at) =>
+        Buffer.from(form.replaceAll('host###', `host${String(at).padStart(3, '0')}`), 'latin1'),
+      );
+    },
+    refusal: /limit%20of%20100000%20Telemetry/,
+  },
+  'classic pulls that wait': {
+    port: 'remoting',
+    connectionCount: (TIMES * LEADER_SHARES.pulls.userMax) / 1_000,
+    make: () => [pulls(1_000)],
+    refusal: /limit of 10000 waiting pulls/,
+  },
+  'classic heartbeats with many groups': {
+    port: 'remoting',
+    connectionCount: Math.ceil(TIMES * membersCount),
+    make: () => Array.from({ length: Math.ceil(membersCount) }, (_, at) => heartbeat(at)),
+    refusal: /limit of 100000 memberships/,
+  },
+  'classic frames that never end': {
+    port: 'remoting',
+    connectionCount: (TIMES * FRAME_LIMITS.unfinishedBytesMax) / (8 * MIB),
+    make: () => {
+      const hello = request(REQUEST_CODE.heartbeat, {}, JSON.stringify({ clientID: 'c' }));
+      return [Buffer.concat([hello, wire.u32(9 * MIB), Buffer.alloc(8 * MIB)])];
+    },
+    refusal: null,
+  },
 };
 
 suite('shares of a port', { timeout: 570_000 }, () => {
   let scene: AccessScene;
+  /** After the last flood. What it has left behind may still stop the leader. */
+  let lastTerm: number | null = null;
 
   before(async () => {
     const { NODE_OPTIONS: options = '' } = process.env;
@@ -89,7 +184,8 @@ suite('shares of a port', { timeout: 570_000 }, () => {
     });
     await scene.addUser(OTHER);
     await scene.mqRaft('acl', 'allow', '--user', OTHER.user, '--topic', 'good', '--action', 'pub');
-    await scene.mqRaft('topic', 'create', 'good', '--queues', '1');
+    for (const topic of ['good', 'idle'])
+      await scene.mqRaft('topic', 'create', topic, '--queues', '1');
   });
   after(() => scene.close());
 
@@ -117,15 +213,16 @@ suite('shares of a port', { timeout: 570_000 }, () => {
         socket.on('data', (chunk: Buffer) => {
           const text = tail + chunk.toString('latin1');
           tail = text.slice(-LAST.length);
-          isRefused ||= flood.refusal.test(text);
+          isRefused ||= flood.refusal?.test(text) === true;
           if (text.includes(LAST)) resolve();
         });
         // A reset is one way of being closed.
         socket.on('error', () => undefined);
         socket.on('close', () => {
+          isRefused ||= flood.refusal === null;
           resolve();
         });
-        socket.write(inputs[at % inputs.length]!);
+        socket.write(inputs[at % inputs.length]!, () => flood.refusal === null && resolve());
       });
     });
     await Promise.all(serving);
@@ -134,7 +231,8 @@ suite('shares of a port', { timeout: 570_000 }, () => {
 
   async function besideOtherUser(t: TestContext, flood: Flood): Promise<void> {
     const leader = await scene.cluster.leader();
-    const [node, term] = [scene.cluster.node(leader), await termOf(leader)];
+    const [node, term] = [scene.cluster.node(leader), lastTerm ?? (await termOf(leader))];
+    lastTerm = null;
     const open = (port: Flood['port']) =>
       openSender(port, node[port], { topic: 'good', tls: null, credentials: OTHER });
     const senders = [open('grpc'), open('remoting')];
@@ -172,6 +270,7 @@ suite('shares of a port', { timeout: 570_000 }, () => {
       t.diagnostic(`slowest of ${sentCount} sends: ${Math.round(slowestMs)} ms; ${peak} MiB`);
     }
     equal(await termOf(leader), term);
+    lastTerm = term;
     ok(peakBytes < MEMORY_BYTES_MAX, `the leader took ${peakBytes} bytes`);
   }
 
