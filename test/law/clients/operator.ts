@@ -43,6 +43,7 @@ export class Operator {
   readonly outdated = new Set<SentRequest>();
   /** When a request last had to be repeated. */
   repeatedMs = -1;
+  repeatCount = 0;
   /** Topics between their deletion and their creation. */
   readonly remade = new Set<string>();
   readonly #world: World;
@@ -57,7 +58,7 @@ export class Operator {
     this.#world = world;
     const { timeline: clock } = world;
     const onCall: Caller['onCall'] = ({ retried }) => {
-      if (retried) this.repeatedMs = clock.monotonicMs();
+      if (retried) this.#noteRepeat();
     };
     this.#client = cluster.client({ brokerGroup: '', clock, isAlive: () => true, onCall }, CALL_MS);
   }
@@ -88,9 +89,14 @@ export class Operator {
         if (code !== null && !['timeout', 'busy', 'diskFull'].includes(code)) return null;
         goOn(`${request.kind} still fails: ${error.message}`);
       }
-      this.repeatedMs = timeline.monotonicMs();
+      this.#noteRepeat();
       await timeline.sleep(PAUSE_MS);
     }
+  }
+
+  #noteRepeat(): void {
+    this.repeatedMs = this.#world.timeline.monotonicMs();
+    this.repeatCount++;
   }
 
   /** @returns null: it is refused, or its outcome is not known */

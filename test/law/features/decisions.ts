@@ -131,7 +131,7 @@ export function resetGroup(
 
 /** To the law it is one more try of the send. */
 function noteCopy({ ledger }: Stage, send: Send, brokerGroup: string): void {
-  Object.assign(send, { copiedMs: ledger.nowMs(), isSingle: false, receipt: null });
+  Object.assign(send, { isSingle: false, receipt: null });
   ledger.tried(send, brokerGroup, null);
 }
 
@@ -151,6 +151,7 @@ export async function replayLetter(stage: Stage, isCopy: boolean): Promise<boole
   const { replays } = ledger.accountOf(group.reader, send);
   const [isRepeated, wasReplayed] = [random.chance(1, 2), seen.isReplayed];
   replays.push(replay);
+  const repeatsBefore = operator.repeatCount;
   if (isCopy) noteCopy(stage, send, brokerGroup);
   // Two commands can begin in the same millisecond.
   const runId = `run ${replay.fromMs}.${replays.length}`;
@@ -166,6 +167,10 @@ export async function replayLetter(stage: Stage, isCopy: boolean): Promise<boole
     brokerGroup,
   );
   replay.untilMs = ledger.nowMs();
+  // A letter remembers only its last replay, so a repeated request copies it again if another command came between.
+  if (isCopy && replays.some((each) => each !== replay && each.untilMs >= replay.fromMs))
+    for (let count = repeatsBefore; count < operator.repeatCount; count++)
+      noteCopy(stage, send, brokerGroup);
   replay.isDone = answer?.outcomes[0] === 'replayed';
   // A group that was made anew knows no replays, nor does a site that has lost them.
   const isSince = ({ untilMs }: Interval) => untilMs >= replays[0]!.fromMs;

@@ -47,8 +47,6 @@ export interface Send extends Contents {
   hasMetFixedTopic?: true;
   /** An operator has repeated the request that puts it back, so its tries share one born time. */
   isPutBackAgain?: true;
-  /** When an operator last asked for a copy of its dead letter in its own topic. */
-  copiedMs?: number;
   /** The born times of tries that `site reconcile` found in entries that the lost leader had not committed. */
   uncommittedBornMs?: readonly number[];
   /** The nodes that were asked. */

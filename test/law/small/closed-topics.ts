@@ -5,6 +5,7 @@
  */
 import type { Stage } from '../features/feature.ts';
 import type { Copy, Send } from '../model/facts.ts';
+import type { Ledger } from '../model/ledger.ts';
 
 export function watchClosedTopics({ cluster, ledger, topics }: Stage): void {
   const closedFromMs = new WeakMap<object, number>();
@@ -17,7 +18,7 @@ export function watchClosedTopics({ cluster, ledger, topics }: Stage): void {
     closedFromMs.set(log, fromMs);
     for (const send of ledger.sends.filter(({ topic }) => topic === topics[0])) {
       const copy = send.copies.at(-1);
-      if (copy?.brokerGroup !== name || judged.has(copy) || !isNewSince(send, copy, fromMs))
+      if (copy?.brokerGroup !== name || judged.has(copy) || !isNewSince(ledger, send, copy, fromMs))
         continue;
       judged.add(copy);
       ledger.violate(
@@ -31,10 +32,13 @@ export function watchClosedTopics({ cluster, ledger, topics }: Stage): void {
 }
 
 /** Keys, lite topics and held messages stay where they have begun, and a try that was under way may still arrive. */
-function isNewSince(send: Send, copy: Copy, fromMs: number): boolean {
+function isNewSince(ledger: Ledger, send: Send, copy: Copy, fromMs: number): boolean {
   const isPlain =
     send.key === null &&
     !send.isLite &&
     !send.copies.some(({ isHeld, role }) => isHeld && role === 'original');
-  return isPlain && copy.role === 'original' && (send.copiedMs ?? send.firstTryMs) > fromMs;
+  const replay = ledger
+    .accountOf(ledger.readers[0]!, send)
+    .replays.find((each) => each.fromMs <= copy.storedMs && copy.storedMs <= each.untilMs);
+  return isPlain && copy.role === 'original' && (replay?.fromMs ?? send.firstTryMs) > fromMs;
 }
