@@ -195,7 +195,7 @@ test('before the first save, a lite pull consumer keeps its position only if it 
     ['paused', 0],
   ] as const) {
     const again = await classic(site);
-    equal(await again.pull(1), 2, 'it has no name yet');
+    equal(await again.pull(1), Number.NaN, 'it waits until it has a name');
     await again.heartbeat(name);
     equal(await again.pull(1), next, name);
   }

@@ -75,7 +75,7 @@ export const pull = defineRequest('pull', 60, {
     checkedTopicNumber: field(22, optional(u32)),
     /** The member begins the queue on its connection, at an offset that it has sought. Older versions ignore it. */
     isSeeking: field(23, optional(flag)),
-    /** The offset is from the named member's earlier requests, and is no checkpoint. Older versions ignore it. */
+    /** The offset is from the member's earlier requests, and is no checkpoint. Older versions ignore it. */
     isResuming: field(24, optional(flag)),
     /** The filter may be outdated for all but this many messages from the offset on. Older versions ignore it. */
     knownCount: field(25, optional(u32)),

@@ -232,7 +232,8 @@ export class ClassicPulling {
       (isSmall && !isCalm && has('follower reads') && random.chance(1, 2));
     const to = isAtSlave ? wire.routes.slave(brokerName) : wire.routes.master(brokerName);
     const commitOffset = reader.isBroadcasting || isLite || isAtSlave ? 0 : consumedOf(queue);
-    const flags = isLite ? PULL_FLAG.subscription : commitOffset > 0 ? PULL_FLAG.commitOffset : 0;
+    const commitFlag = commitOffset > 0 ? PULL_FLAG.commitOffset : 0;
+    const flags = isLite ? PULL_FLAG.subscription | PULL_FLAG.lite : commitFlag;
     const fields = {
       consumerGroup: reader.group,
       topic,

@@ -52,6 +52,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
   const isLite = (sysFlag & PULL_FLAG.lite) !== 0;
   const caller = memberField(group, peer, environment);
   const isSeeking = isLite && environment.members.pulls.isSeeking(peer, header);
+  const isOrBecomesMember = caller.member !== undefined || !peer.heartbeat;
   const request: PullRequest = {
     kind: 'pull',
     brokerName,
@@ -72,8 +73,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
         knownCount: environment.members.pulls.knownCountOf(peer, header, queueOffset),
       }),
     ...(isSeeking && { isSeeking }),
-    // Without its name, a member that has entered and only reconnects would look like one that has missed a reset.
-    ...(isLite && !isSeeking && caller.member !== undefined && { isResuming: true }),
+    ...(isLite && !isSeeking && isOrBecomesMember && { isResuming: true }),
   };
   try {
     const context = {

@@ -16,6 +16,7 @@
  */
 import { type LocalOffset, QueueOffset } from '../../../../base/units.ts';
 import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
+import { BrokerError } from '../../../common/broker-api.ts';
 import { PULL_LIMITS as LIMITS } from '../../../common/limits/pull.ts';
 import { type ArrivalFacts, beginsWhereItAsks } from '../../../common/pull-fence.ts';
 import { isOlderThanTopic } from '../../core/consume/reader-starts.ts';
@@ -85,7 +86,7 @@ export class Newcomers {
     return met !== undefined && met !== this.#takenUpEpochOf(queue);
   }
 
-  /** Enters the member into the epoch, if the fence would stop it and it is new. */
+  /** Enters the member into the epoch, if the fence would stop it and it is new. @throws BrokerError busy */
   async admit(request: LocalPull): Promise<void> {
     const { state, subscribers } = this.#context;
     const { group, queueId, queueOffset: at, topic } = request;
@@ -101,8 +102,20 @@ export class Newcomers {
     if (isProven && (isSeeking || !(await this.#formerOwners.mayHaveOldPosition(request)))) {
       const intent = { kind: 'enter', queueId, member: nameOf(request), isStillWanted } as const;
       await writePosition(this.#context, request, intent);
-    } else if (state.pulling.reset(request) === null && mayPlaceItself(state, request))
+      return;
+    }
+    if (state.pulling.reset(request) !== null) return;
+    if (mayPlaceItself(state, request))
       await subscribers.noteReader({ group, topic, clientId: '', traits: TRAIT.selfPlaced });
+    // It may have entered under its name, and a program that keeps its own offsets would go back very far.
+    else if (
+      request.member === undefined &&
+      mayPlaceItself(state, { ...request, isResuming: false })
+    )
+      throw new BrokerError(
+        'busy',
+        `This connection has not named its member of consumer group "${group}" yet, which may have missed a reset. Retry after its next heartbeat.`,
+      );
   }
 
   #proofsOf(queue: LocalPull, at: LocalOffset): Proofs {
