@@ -70,6 +70,7 @@ const INTENTS: Readonly<Record<Intent['kind'], Readonly<Record<string, IntentOf>
     '2 to 3': () => ({ kind: 'pass', ...at(3), from: local(2) }),
     all: () => ({ kind: 'pass', ...at(END) }),
   },
+  leaveOut: { '2 to 3': () => ({ kind: 'leaveOut', ...at(3), from: local(2) }) },
   enter: { '': () => ({ kind: 'enter', queueId: 0, member: 'm' }) },
   rewind: {
     '': () => ({ kind: 'rewind', queueIds: [0], ifNew: local(1) }),

@@ -156,7 +156,7 @@ export class Broker {
     this.#holding = new DueHoldsTask(context);
     const lite = new LiteTopics(context);
     const putBack = new PutBack(context, lite, new KeyRegister(context));
-    const pulling = new Pulling(context, this.meters, putBack);
+    const pulling = new Pulling(context, this.meters, putBack, this.lags);
     this.#pulling = pulling;
     this.freshness = freshnessOf(context, catalogue, options);
     this.#followerReads = new FollowerReads(context, pulling, this.freshness);
@@ -171,7 +171,7 @@ export class Broker {
     const ofCatalogue = options.joinsCatalogue
       ? [catalogue, ...moves.tasks, ...lost.tasks, new SubscriptionSync(context)]
       : [];
-    this.#tasks = [...own, retries, this.archive, ...ofCatalogue];
+    this.#tasks = [...own, retries, pulling.foreignCopies, this.archive, ...ofCatalogue];
 
     const sending = { ...context, lite, meters: this.meters, keys: putBack.keys };
     const deadLetters = new DeadLetters(context, putBack, turns);

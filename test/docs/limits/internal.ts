@@ -39,7 +39,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     TRACE_LIMITS.sliceMsMax`,
   'broker/group/core/messages/transaction-limits.ts': `TRANSACTIONS.checksOpenMax TRANSACTIONS.checksPerScanMax
     TRANSACTIONS.passedPerScanMax`,
-  'broker/group/messaging/pull/retry-limits.ts': 'UNREAD_RETRIES',
+  'broker/group/messaging/pull/retry-limits.ts': 'FOREIGN_COPIES UNREAD_RETRIES',
   'protocol/log/membership-codec.ts': 'MEMBERSHIP_SIZE_BYTES_MAX',
   'protocol/message/message-record.ts': 'MESSAGE_RECORD_LIMITS',
   'protocol/nodes/name-server.ts': 'NAME_LENGTH_MAX ROSTER_LENGTH_MAX',

@@ -40,8 +40,10 @@ type InQueue<Fields> = Fields & { readonly queueId: number; readonly at: LocalOf
 /** The functions in an intent read only applied state. They are called at the moment of the decision. */
 export type Intent = { readonly isStillWanted?: () => boolean } & (
   | InQueue<{ kind: 'pull'; member: string | undefined; judge: () => Verdict }>
-  /** `reason` is given if no member has consumed the messages that the offset passes. */
-  | InQueue<{ kind: 'save'; judge?: () => Verdict; reason?: Reason }>
+  /** `reason` is given if no member has consumed the messages that the offset passes. `isLeftOut`: see `leaveOut`. */
+  | InQueue<{ kind: 'save'; judge?: () => Verdict; reason?: Reason; isLeftOut?: () => boolean }>
+  /** The messages from `from` to `at` are not for this group. They count as if its filter had rejected them. */
+  | InQueue<{ kind: 'leaveOut'; from: LocalOffset }>
   /** Takes the queue away from pop consumers. */
   | InQueue<{ kind: 'start' }>
   /** The broker has dealt with the messages from `from` to `at`. Without `from`, with all before `at`, also those in flight. */
@@ -127,6 +129,8 @@ export function decide(sources: Sources, { group, topic }: Place, intent: Intent
       const how = from === undefined && { isSkipping: true };
       return { commands: [...also, { kind: 'offsetSave', ...queue, queueOffset, ...how, ...why }] };
     }
+    case 'leaveOut':
+      return leaveOut(sources, queue, intent);
     case 'enter':
       return { commands: entry(state, queue, intent.member), overlaps: queue };
     case 'rewind': {
@@ -223,6 +227,26 @@ function queuesWith(state: DerivedState, queue: GroupQueue): readonly number[] {
   );
 }
 
+function leaveOut(
+  sources: Sources,
+  queue: GroupQueue,
+  { at, from }: Intent & { kind: 'leaveOut' },
+): Outcome {
+  const { state, time } = sources;
+  const { group, topic, queueId } = queue;
+  const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
+  if (consumerOffset !== from || nextOffset !== from) return NOTHING;
+  if (state.pulling.isPulled(queue))
+    return {
+      commands: [{ kind: 'offsetSave', ...queue, queueOffset: at, ...accountTime(sources) }],
+    };
+  // Unlike a save, this changes nothing if a delivery is applied first.
+  const queues = [{ queueId, nextOffset: at, passedCount: at - from, deliveries: [], waiting: [] }];
+  const nobody = { clientId: '', attemptId: '', relay: '', autoRenew: false };
+  const when = { atMs: time.nowMs(), invisibleUntilMs: time.nowMs() };
+  return { commands: [{ kind: 'deliver', group, topic, ...nobody, ...when, queues }] };
+}
+
 function entry(state: DerivedState, queue: GroupQueue, member?: string): readonly Command[] {
   const { group, topic, queueId } = queue;
   const [{ epoch }, queueOffset] = [state.pulling.epoch(queue), state.pulling.reset(queue)];
@@ -244,7 +268,7 @@ function save(sources: Sources, queue: GroupQueue, intent: Intent & { kind: 'sav
   const verdict = judge?.();
   queueOf(state, queue);
   // Ignores the save of a member that has not yet seen the reset, or that the topic was deleted and created again.
-  if (verdict?.kind === 'ignore' || (resetOf(state, queue) ?? at) !== at)
+  if (verdict?.kind === 'ignore' || (resetOf(state, queue) ?? at) !== at || intent.isLeftOut?.())
     return { commands: [], overlaps: queue, verdict };
   if (state.group(group) === null) throw groupNotFound(group);
   const progress = state.inFlightOf(group, topic, queueId);

@@ -20,8 +20,10 @@ import { shownOffsetOf } from '../../core/messages/shown-message.ts';
 import { requireNotDeleted } from '../../core/metadata/item-ids.ts';
 import { topicNotFound } from '../../core/metadata/metadata.ts';
 import type { PutBack } from '../put-back/put-back.ts';
+import type { LagWatch } from '../query/lag-watch.ts';
 import { ClusterStarts } from './cluster-starts.ts';
 import { copyIn, takesCopy } from './copy-source.ts';
+import { ForeignCopies } from './foreign-copies.ts';
 import { expectReset, formerQueuesOf } from './former-owners.ts';
 import { GroupMemberTable, type SharedClientId } from './group-members.ts';
 import { watchInheritance } from './inherited-locks.ts';
@@ -60,6 +62,7 @@ type Kind =
 export class Pulling {
   readonly turns: PullTurns;
   readonly retries: UnreadRetries;
+  readonly foreignCopies: ForeignCopies;
   readonly sendingBack: SendBack;
   readonly reader: QueueReader;
   readonly places: PullPlaces;
@@ -70,7 +73,7 @@ export class Pulling {
   readonly #starts: ClusterStarts;
   readonly #handOver: RetryHandOver;
 
-  constructor(context: GroupContext, meters: Meters, putBack: PutBack) {
+  constructor(context: GroupContext, meters: Meters, putBack: PutBack, lags: LagWatch) {
     this.#context = context;
     this.#members = new GroupMemberTable(context);
     this.turns = new PullTurns(context, this.#members, (group, topic) => {
@@ -79,6 +82,7 @@ export class Pulling {
     });
     this.#handOver = new RetryHandOver(context, this.turns, putBack);
     this.retries = new UnreadRetries(context, this.turns, this.#handOver);
+    this.foreignCopies = new ForeignCopies(context, lags);
     this.sendingBack = new SendBack(context);
     this.reader = new QueueReader(context);
     this.places = new PullPlaces(context, this.reader, meters);
@@ -184,7 +188,8 @@ export class Pulling {
     // A member with slow listeners stops pulling its retries, but goes on saving their offset.
     if (groupOfRetryTopic(topic) === group) this.turns.note(request);
     const judge = () => fence.judgeSave(request, queueOffset);
-    const intent = { kind: 'save', queueId, at: queueOffset, judge } as const;
+    const isLeftOut = () => this.foreignCopies.arePassedFrom(request, queueOffset);
+    const intent = { kind: 'save', queueId, at: queueOffset, judge, isLeftOut } as const;
     const { verdict } = await writePosition(this.#context, request, intent);
     await subscribers.savesOffset(request);
     const isFenced = verdict?.kind === 'ignore' && verdict.by === 'epoch';

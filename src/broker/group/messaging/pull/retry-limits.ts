@@ -11,3 +11,12 @@ export const UNREAD_RETRIES = {
   /** Copies that are read to count the retries of one topic. */
   countedMax: 1_024,
 } as const;
+
+/** For copies that are addressed to another consumer group (foreign-copies.ts). */
+export const FOREIGN_COPIES = {
+  checkPeriodMs: 15_000,
+  /** Copies that one entry passes. */
+  batchCountMax: 1_024,
+  /** Queues whose last move the leader remembers. In others, a member's save may undo it until the next check. */
+  rememberedMax: 10_000,
+} as const;

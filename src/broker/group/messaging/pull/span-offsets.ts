@@ -11,6 +11,7 @@ import { checkGroupName } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { spanReleaseKey } from '../../core/leader/message-locks.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
+import type { ForeignCopies } from './foreign-copies.ts';
 import { whileInEpoch } from './member-fence.ts';
 import { writePosition } from './position-commands.ts';
 import type { PullPlaces } from './pull-places.ts';
@@ -18,13 +19,14 @@ import { hasOffset, resetOf } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';
 
 interface Services {
+  readonly foreignCopies: ForeignCopies;
   readonly places: PullPlaces;
   readonly turns: PullTurns;
 }
 
 export async function putAtSpans(
   context: GroupContext,
-  { places, turns }: Services,
+  { foreignCopies, places, turns }: Services,
   { own }: QueueLayout,
   request: OffsetPutRequest,
 ): Promise<AnswerTo<OffsetPutRequest>> {
@@ -77,7 +79,9 @@ export async function putAtSpans(
     // A member that was sent here from before the span asks for this offset next, and a plain save would write nothing.
     await expectMembers(context, turns, request);
   }
-  await writePosition(context, request, { kind: 'save', ...step });
+  // A save before a later span takes the group back to an earlier one.
+  const isLeftOut = () => isInside && foreignCopies.arePassedFrom(request, queueOffset);
+  await writePosition(context, request, { kind: 'save', ...step, isLeftOut });
   await subscribers.savesOffset(request);
   return kept;
 }

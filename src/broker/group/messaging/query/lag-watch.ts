@@ -1,10 +1,12 @@
 /** The lag of all consumer groups, for overviews. Works on every node, even without a leader. */
 
 import type { Clock } from '../../../../io/clock.ts';
+import { ADDRESSED_TAGS_CODE } from '../../../../protocol/message/addressee.ts';
 import type { GroupLag } from '../../../../protocol/requests/lag.ts';
 import type { DerivedState, GroupConfig } from '../../../../store/state/derived-state.ts';
 import { LAG_WATCH as LIMITS } from '../../../common/limits/queries.ts';
 import { decided, type Handlers } from '../../core/leader/handlers.ts';
+import type { GroupQueue } from '../../core/messages/queues.ts';
 import { describeQueues } from '../../core/metadata/group-description.ts';
 import { topicsConsumedBy } from '../../core/metadata/group-topics.ts';
 import { PacedScan } from './paced-scan.ts';
@@ -27,6 +29,7 @@ export interface TopicLag {
 interface Look {
   readonly groups: readonly GroupLag[];
   readonly topics: readonly TopicLag[];
+  readonly atCopies: readonly GroupQueue[];
   /** The applied index and the time when the scan began. */
   readonly appliedIndex: number;
   readonly monotonicMs: number;
@@ -42,7 +45,7 @@ export class LagWatch {
     this.#scan = new PacedScan({
       clock,
       scan: () => scanLags(state, clock.monotonicMs()),
-      empty: { groups: [], topics: [], appliedIndex: 0, monotonicMs: 0 },
+      empty: { groups: [], topics: [], atCopies: [], appliedIndex: 0, monotonicMs: 0 },
       version: () => state.appliedIndex,
     });
   }
@@ -73,6 +76,11 @@ export class LagWatch {
     return (await this.#scan.latest()).topics;
   }
 
+  /** The queues whose first unconsumed message may be for one consumer group alone. */
+  async queuesAtCopies(): Promise<readonly GroupQueue[]> {
+    return (await this.#scan.latest()).atCopies;
+  }
+
   close(): void {
     this.#scan.close();
   }
@@ -83,24 +91,37 @@ function* scanLags(state: DerivedState, monotonicMs: number): Generator<void, Lo
   const { appliedIndex } = state;
   const groups: GroupLag[] = [];
   const topics: TopicLag[] = [];
+  const atCopies: GroupQueue[] = [];
   for (const config of state.groups()) {
     const first = topics.length;
     for (const topic of topicsConsumedBy(state, config.group)) {
-      topics.push(topicLagOf(state, config, topic));
+      topics.push(topicLagOf(state, config, topic, atCopies));
       yield;
     }
     groups.push(sumOf(config.group, topics.slice(first)));
     yield;
   }
-  return { groups, topics, appliedIndex, monotonicMs };
+  return { groups, topics, atCopies, appliedIndex, monotonicMs };
 }
 
-function topicLagOf(state: DerivedState, config: GroupConfig, topic: string): TopicLag {
+function topicLagOf(
+  state: DerivedState,
+  config: GroupConfig,
+  topic: string,
+  atCopies: GroupQueue[],
+): TopicLag {
   const queues = describeQueues(state, config, topic);
   const lag = queues.reduce((sum, queue) => sum + queue.lag, 0);
   const inFlightCount = queues.reduce((sum, queue) => sum + queue.inFlightCount, 0);
-  const oldest = queues.filter((queue) => queue.lag > 0).map((queue) => oldestOf(state, queue));
-  return { group: config.group, topic, lag, inFlightCount, oldestMs: Math.min(...oldest) };
+  const { group } = config;
+  let oldestMs = Number.POSITIVE_INFINITY;
+  for (const queue of queues) {
+    const unit = queue.lag > 0 ? oldestOf(state, queue) : null;
+    oldestMs = Math.min(oldestMs, unit?.storeTimestampMs ?? oldestMs);
+    if (unit?.tagsCode === ADDRESSED_TAGS_CODE)
+      atCopies.push({ group, topic, queueId: queue.queueId });
+  }
+  return { group, topic, lag, inFlightCount, oldestMs };
 }
 
 function sumOf(group: string, topics: readonly TopicLag[]): GroupLag {
@@ -120,8 +141,8 @@ function sumOf(group: string, topics: readonly TopicLag[]): GroupLag {
 
 type Queue = ReturnType<typeof describeQueues>[number];
 
-function oldestOf(state: DerivedState, { topic, queueId, consumerOffset }: Queue): number {
+function oldestOf(state: DerivedState, { topic, queueId, consumerOffset }: Queue) {
   const { min } = state.queueRange(topic, queueId);
   const first = consumerOffset > min ? consumerOffset : min;
-  return state.queueUnit(topic, queueId, first)?.storeTimestampMs ?? Number.POSITIVE_INFINITY;
+  return state.queueUnit(topic, queueId, first);
 }
