@@ -2,6 +2,9 @@
 import { REQUEST_CODE as REQUEST } from '../../../src/protocol/remoting/codes.ts';
 import type { ClassicListener, Received } from './classic-listener.ts';
 
+/** The client behaves as if each send-back had failed on its way, and sends a copy that names no original. */
+export const OWN_COPIES = 'own copies';
+
 /** What the client says when the application has set no limit. */
 const RETRIES_DEFAULT = 16;
 const ORDERLY_RETRIES = 2;
@@ -20,6 +23,8 @@ export async function consumeConcurrently(
   const { record, delivery } = received;
   for (let count = record.reconsumeTimes; !isDropped(); count++) {
     if ((await listener.consume(received)) || isDropped()) return;
+    const isCopied = program.world.has(OWN_COPIES);
+    if (isCopied && (await sendCopy(listener, received, count, RETRIES_DEFAULT))) return;
     const fields = {
       group: reader.group,
       offset: String(record.shownOffset),

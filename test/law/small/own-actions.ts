@@ -3,6 +3,7 @@
 import { POISON, SLOW_HEADS } from '../clients/application.ts';
 import { newMessage } from '../clients/classic-message.ts';
 import { RELAY_NAMES } from '../clients/classic-pulling.ts';
+import { OWN_COPIES } from '../clients/classic-retrying.ts';
 import type { Seat } from '../clients/consumer-group.ts';
 import { EACH_ENTRY } from '../clients/grpc-consuming.ts';
 import type { Program } from '../clients/program.ts';
@@ -230,4 +231,5 @@ export const OWN_ACTIONS: readonly Feature[] = [
   { name: LONE_LOSS },
   { name: EACH_ENTRY },
   { name: RELAY_NAMES },
+  { name: OWN_COPIES },
 ];
