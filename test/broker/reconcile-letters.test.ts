@@ -1,13 +1,15 @@
 /** `site reconcile --resend` restores each retry and dead letter once, wherever its other records are. */
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
+import { PhysicalOffset } from '../../src/base/units.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
+import { messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { diskOf, failOver, keptCountOf, openMainSite, reconcile } from './lost-site.ts';
 import { aCluster } from './move-scene.ts';
 import { storedAt } from './moved-scene.ts';
-import { PullingMember } from './pulling-member.ts';
+import { PullingMember, RETRY_MS } from './pulling-member.ts';
 import { backUp, finishAll, restore } from './restore-scene.ts';
 
 for (const lost of ['sender', 'receiver']) {
@@ -107,4 +109,39 @@ test('a retry that another broker group had handed over in 0.5.0 to POP consumer
     again.map(({ messageId }) => messageId),
     ['retried'],
   );
+});
+
+/** A consumer group begins in the lost part and fails the first message. Going back to it cannot replace its retry. */
+async function loseFirstRetry() {
+  const main = await openMainSite();
+  await main.serve({ kind: 'groupChange', group: GROUP, mayCreate: true }, 'groupChanged');
+  await main.send({ messageId: 'retried' });
+  const keptCount = keptCountOf(main);
+  const member = new PullingMember(main);
+  await member.fail(await member.takeOne(TOPIC));
+  const survivor = await failOver(main, keptCount);
+  const takeRetries = async () => {
+    deepEqual((await reconcile(survivor, [diskOf(main)], '--resend')).states, ['retried resent']);
+    await survivor.clock.advanceSettling(RETRY_MS);
+    return (await new PullingMember(survivor).take(member.retryTopic)).map(messageIdOf);
+  };
+  return { survivor, takeRetries };
+}
+
+test('a retry is restored after the survivors, who did not know its consumer, have removed the original', async () => {
+  const { survivor, takeRetries } = await loseFirstRetry();
+  const purge = { topic: TOPIC, beforeOffset: PhysicalOffset(2 ** 50), withDelayed: false };
+  await survivor.serve({ kind: 'topicPurge', ...purge }, 'topicPurged');
+  deepEqual(await new PullingMember(survivor).take(TOPIC), []);
+  deepEqual(await takeRetries(), ['retried']);
+});
+
+test('a late reconciliation repeats the failed message, and none that its consumer has finished since', async () => {
+  const { survivor, takeRetries } = await loseFirstRetry();
+  const member = new PullingMember(survivor);
+  await member.save(TOPIC, 1);
+  await survivor.send({ messageId: 'since' });
+  deepEqual((await member.take(TOPIC)).map(messageIdOf), ['since']);
+  deepEqual(await takeRetries(), ['retried']);
+  deepEqual(await member.take(TOPIC), []);
 });
