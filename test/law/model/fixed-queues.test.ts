@@ -18,3 +18,19 @@ test('a late try may repeat an offset only if it is stored after the deletion of
   deepEqual(verdictOf(9_000), []);
   deepEqual(verdictOf(11_000), ['offsetTwice']);
 });
+
+test('a message that is stored during a deletion may be in the next topic, and leaves no gap in this one', () => {
+  const verdictOf = (fromMs: number) => {
+    const deletion = { topic: TOPIC, fromMs, untilMs: 20_000, remade: { atMs: 20_000 } };
+    const story = new Story([{ kind: 'topicDeletion', ...deletion }]);
+    story.ledger.fixings.push({ topic: TOPIC, isNew: true, fromMs: 0, untilMs: 0 });
+    story.ledger.siteLosses.push({ brokerGroups: ['broker-a'], fromMs: 0, untilMs: 0 });
+    for (const offset of [0, 10 ** 12 + 5, 10 ** 12]) {
+      const send = story.begin();
+      send.places.push(story.store(send, offset));
+    }
+    return story.verdictOf(judgeFixedQueues);
+  };
+  deepEqual(verdictOf(2_500), []);
+  deepEqual(verdictOf(3_500), ['offsetGap']);
+});

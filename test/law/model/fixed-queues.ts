@@ -24,8 +24,9 @@ export function judgeFixedQueues(ledger: Ledger): void {
       const excuse = isBegun && isEnded ? null : 'queuesChanged';
       if (ledger.judges(DENSE, excuse)) enter(ledger, queues, send, isIn);
     }
-    // After a failover, the next topic of that name may have offsets that this one has jumped over.
-    const { untilMs: deletedMs = Infinity } =
+    // After a failover, the next topic of that name may have offsets that this one has jumped over. It can
+    // begin before the deletion is answered.
+    const { fromMs: deletedMs = Infinity } =
       ledger.decisions.find(
         (each) =>
           each.kind === 'topicDeletion' &&
