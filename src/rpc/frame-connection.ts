@@ -64,7 +64,7 @@ export class FrameConnection implements FrameHolder {
   heldBytes = 0;
   readonly #stream: Duplex;
   readonly #options: FrameConnectionOptions;
-  readonly #reader = new FrameReader();
+  #reader = new FrameReader();
   /** Header form of the last request. Answers use it, because some clients read only one form. */
   #form: HeaderForm = 'json';
   #openCount = 0;
@@ -85,7 +85,7 @@ export class FrameConnection implements FrameHolder {
     // `close` follows each error; without a listener the error would end the process.
     stream.on('error', () => {});
     stream.once('close', () => {
-      this.#hold(0);
+      this.#dropInput();
       if (takesTurns(stream)) options.port.turns.runInTurn(options.onClose);
       else options.onClose();
     });
@@ -101,6 +101,12 @@ export class FrameConnection implements FrameHolder {
 
   shed(): void {
     this.#stream.destroy();
+    this.#dropInput();
+  }
+
+  /** This object outlives its socket, and no limit counts an incomplete frame after that. */
+  #dropInput(): void {
+    this.#reader = new FrameReader();
     this.#hold(0);
   }
 
