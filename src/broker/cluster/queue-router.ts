@@ -141,6 +141,9 @@ async function offsetGet(
   const chain = [...chains.silent.keys()].every(isPassed) ? chains.spans : whole(chains);
   const offset = consumerOffsetOf(chain);
   if (offset !== null) return { kind: 'offsetOfGroup', queueOffset: QueueOffset(offset) };
+  // After a site failover, the owner must know that a member starts anew (pull/lost-starts.ts).
+  const owner = queue?.spans.at(-1)?.brokerGroup ?? options.groupId;
+  if (owner !== options.groupId) await options.ask(owner, request, context);
   return { ...(await options.ask(options.groupId, request, context)), queueOffset: null };
 }
 

@@ -25,6 +25,7 @@ import {
 import { isOlderThanTopic, sinceMsOf } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
+import { LostStarts } from './lost-starts.ts';
 import type { MemberQueue } from './member-fence.ts';
 import { writePosition } from './position-commands.ts';
 import { firstReadableFrom } from './pull-scan.ts';
@@ -39,6 +40,7 @@ interface FormerQueues {
 }
 
 export class FormerOwners {
+  readonly lostStarts: LostStarts;
   readonly #context: GroupContext;
   readonly #restored: RestoredOffsets;
   /** Open queries by consumer group and topic, because the members of a group ask about all their queues at once. */
@@ -46,11 +48,12 @@ export class FormerOwners {
 
   constructor(context: GroupContext) {
     this.#context = context;
+    this.lostStarts = new LostStarts(context);
     this.#restored = new RestoredOffsets(context);
   }
 
   /**
-   * Must run before a member's offset is used. An offset from a deleted topic or from before a restore leaves a reset pending.
+   * Must run before a member's offset is used. An offset from a deleted topic or from before a disaster leaves a reset pending.
    * @param epoch the epoch of the span that has the offset: the member passes all earlier ones
    */
   async check(queue: MemberQueue, at: LocalOffset, epoch = 0): Promise<void> {
@@ -59,6 +62,7 @@ export class FormerOwners {
     await this.#rewindIf(queue, () => this.#mayBeFromDeleted(queue, at));
     await this.#checkDeleted(queue, at, epoch);
     await rewindUnknownGroup(this.#context, queue, at);
+    if (this.#context.state.forks.incarnation > 0) await this.lostStarts.rewind(queue, at);
     const { pulling } = this.#context.state;
     if (!pulling.isPulled(queue) && pulling.reset(queue) !== null)
       await writePosition(this.#context, queue, { kind: 'follow', queueId: queue.queueId });

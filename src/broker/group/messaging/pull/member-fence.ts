@@ -135,7 +135,7 @@ export function nameOf(queue: MemberQueue): string | undefined {
   return broadcaster !== undefined || group === TOOLS_GROUP ? undefined : member || connection;
 }
 
-function isFromMember(request: OffsetPutRequest): boolean {
+export function isFromMember(request: Pick<OffsetPutRequest, 'member' | 'isFromMember'>): boolean {
   return request.member !== undefined || request.isFromMember === true;
 }
 

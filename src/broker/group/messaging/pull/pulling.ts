@@ -219,6 +219,7 @@ export class Pulling {
     const { state } = this.#context;
     const local = savedOffsetOf(state, request);
     this.places.newcomers.meet(request);
+    if (local === null) this.places.formerOwners.lostStarts.noteNoOffset(request);
     const queueOffset =
       local === null ? null : shownOffsetOf(state, { ...request, queueOffset: local });
     const numbered = request.broadcaster !== undefined && {
