@@ -185,8 +185,14 @@ export function deadLetterOf(
   };
 }
 
+/** The fields that decide whether a message is held, and for how long. */
+export type Timing = Pick<
+  OutgoingMessage,
+  'delayLevel' | 'delayMs' | 'deliverAtMs' | 'firstCheckAfterMs' | 'isTransactional'
+>;
+
 /** Whether the message names a delay or a delivery time, even one in the past. */
-export function isDelayed({ delayLevel = 0, delayMs, deliverAtMs }: OutgoingMessage): boolean {
+export function isDelayed({ delayLevel = 0, delayMs, deliverAtMs }: Timing): boolean {
   return deliverAtMs !== undefined || delayMs !== undefined || delayLevel > 0;
 }
 

@@ -76,7 +76,7 @@ export interface DraftParts {
   readonly queueId: number;
   readonly bornTimestampMs: number;
   readonly body: Uint8Array;
-  /** A leader that decodes the draft checks this CRC. A leader that copies the draft computes its own. */
+  /** 0 leaves it to the leader. Versions up to 0.5.0 allow that only in a draft that they copy. */
   readonly bodyCrc: number;
   /** ASCII, at most 127 characters. */
   readonly topic: string;
@@ -103,12 +103,22 @@ export function writeDraft(bytes: Uint8Array, view: DataView, at: number, parts:
   copyShort(properties.view, 0, view, topicEnd + 2, properties.length);
 }
 
+/** A draft among others. */
+export interface DraftRecord {
+  readonly view: DataView;
+  readonly layout: MessageLayout;
+}
+
+export function bodyOf({ view, layout }: DraftRecord): Uint8Array {
+  return new Uint8Array(view.buffer, view.byteOffset + layout.bodyAt, layout.bodySizeBytes);
+}
+
 /** Checks every field before the body that the leader does not overwrite. */
-export function hasPlainHead(view: DataView, layout: MessageLayout): boolean {
+export function hasValidHead(view: DataView, layout: MessageLayout, compressionFlags = 0): boolean {
   const { at, bodySizeBytes, storeTimestampAt } = layout;
   return (
     view.getUint32(at + MAGIC_AT) === MESSAGE_MAGIC_V1 &&
-    (view.getInt32(at + SYS_FLAG_AT) & ~SYS_FLAG.bornHostIpv6) === 0 &&
+    (view.getInt32(at + SYS_FLAG_AT) & ~SYS_FLAG.bornHostIpv6) === compressionFlags &&
     tryReadU64(view, at + BORN_TIMESTAMP_AT) !== null &&
     view.getUint32(storeTimestampAt - PORT_SIZE_BYTES) <= PORT_MAX &&
     bodySizeBytes > 0
@@ -165,9 +175,9 @@ export function writePlacedDraft(
   const copyAt = recordAt + sizeBytes - draft.sizeBytes;
   bytes.set(new Uint8Array(buffer, byteOffset + draft.at, draft.sizeBytes), copyAt);
   if (copyAt > recordAt) copyShort(drafts, draft.at, view, recordAt, storeTimestampAt - recordAt);
-  const body = new Uint8Array(buffer, byteOffset + draft.bodyAt, draft.bodySizeBytes);
   view.setUint32(recordAt + TOTAL_SIZE_AT, sizeBytes);
-  view.setUint32(recordAt + BODY_CRC_AT, bodyCrcOf(body));
+  if (view.getUint32(recordAt + BODY_CRC_AT) === 0)
+    view.setUint32(recordAt + BODY_CRC_AT, bodyCrcOf(bodyOf({ view: drafts, layout: draft })));
   view.setUint32(recordAt + QUEUE_ID_AT, place.queueId);
   writeU64(view, recordAt + QUEUE_OFFSET_AT, place.queueOffset);
   if (place.storeHost.ip.length !== IPV4_SIZE_BYTES) {

@@ -15,9 +15,12 @@ import {
   type OutgoingMessage,
   type SendRequest,
 } from '../../src/broker/common/broker-api.ts';
-import { draftsOf } from '../../src/broker/common/drafts.ts';
+import { draftOf, draftsOf } from '../../src/broker/common/drafts.ts';
+import { senderOf } from '../../src/broker/common/message-identity.ts';
 import { findMessageAt } from '../../src/broker/group/core/messages/message-reader.ts';
-import { encodeMessageRecord } from '../../src/protocol/message/message-record.ts';
+import { pendingDraftsOf } from '../../src/broker/group/messaging/produce/send-drafts.ts';
+import { encodeMessageRecord, SYS_FLAG } from '../../src/protocol/message/message-record.ts';
+import { storedMessageOf } from '../../src/protocol/message-contents.ts';
 import { BROKER_CALLS, routeOf } from '../../src/protocol/requests/broker-requests.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';
 import { openBroker, outgoing, TOPIC } from './broker-fixture.ts';
@@ -162,10 +165,80 @@ test('sends of every kind have the same receipts, records and refusals as drafts
   ok(storedCount > 400 && refusedCount > 50, `${storedCount} stored, ${refusedCount} refused`);
 });
 
+const COPIED: readonly Partial<OutgoingMessage>[] = [
+  {},
+  { messageGroup: '订单', userProperties: { a: 'v' } },
+  { delayLevel: 3 },
+  { delayMs: 60_000, userFlag: 7 },
+  { deliverAtMs: 5 },
+  { isTransactional: true, firstCheckAfterMs: 77, producerGroup: 'p' },
+  { traceContext: '00-ab-cd-01' },
+  { bodyEncoding: 'gzip', body: gzipSync('pay') },
+  { body: new Uint8Array(70_000) },
+];
+
+test('the leader copies batches and held messages, and stores what the general encoder writes', async () => {
+  const { serve, replica } = await openBroker();
+  for (const traits of COPIED) {
+    for (const length of [1, 20]) {
+      const messages = Array.from({ length }, () => outgoing(traits));
+      const request = draftsOf({ messages, clientId: 'c' })!;
+      equal(pendingDraftsOf(request)[0]?.request, null);
+      const { receipts } = (await serve(request, 'draftsSent')).outcomes[0]!;
+      for (const [at, message] of messages.entries()) {
+        const stored = (await findMessageAt(replica, receipts[at]!.physicalOffset))!;
+        deepEqual(
+          encodeMessageRecord({ ...stored, sysFlag: stored.sysFlag & ~SYS_FLAG.held }),
+          encodeMessageRecord(storedMessageOf(message, senderOf('c'), stored, stored.storeHost)),
+        );
+      }
+    }
+  }
+});
+
+test('drafts that no node would write are refused as their send is', async () => {
+  const { gateway, outcomeOf, serve } = await openNode();
+  const large = { body: new Uint8Array(3_500_000) };
+  const cases: readonly (readonly Partial<OutgoingMessage>[])[] = [
+    [{ messageGroup: 'g', delayMs: 5 }],
+    [{ messageGroup: 'g', isTransactional: true }],
+    [{ delayLevel: 1, isTransactional: true }],
+    [{ isTransactional: true, firstCheckAfterMs: 2 ** 40 }],
+    [{ isTransactional: true, producerGroup: 'p'.repeat(257) }],
+    [{ body: new Uint8Array(5_000_000) }],
+    [{ messageGroup: 'g' }, { messageGroup: 'h' }],
+    [{}, { body: new Uint8Array(0) }],
+    [large, large],
+    Array(16_385).fill({}),
+  ];
+  const valid = draftsOf({ messages: [outgoing({})] })!;
+  for (const traits of cases) {
+    const messages = traits.map((each) => outgoing(each));
+    const drafts = Buffer.concat(messages.map((message) => draftOf(message, null)));
+    const firstChecks = messages.map(({ firstCheckAfterMs }) => ({ afterMs: firstCheckAfterMs }));
+    const sends = [{ ...valid.sends[0]!, count: messages.length, firstChecks }];
+    const refusal = await outcomeOf(gateway, { kind: 'send', messages });
+    ok('code' in refusal);
+    await rejects(serve({ ...valid, drafts, sends }, 'draftsSent'), refusal);
+  }
+});
+
+test('a batch with a damaged body is refused', async () => {
+  const { serve } = await openBroker();
+  const body = Buffer.from('pay 100');
+  const request = draftsOf({ messages: [outgoing({}), outgoing({ body })] })!;
+  const drafts = Buffer.from(request.drafts);
+  drafts.write('9', drafts.indexOf(body) + 4);
+  await rejects(serve({ ...request, drafts }, 'draftsSent'), { code: 'messageCorrupted' });
+});
+
 test('sends of one turn share a request and keep their order, whether the leader copies or decodes them', async () => {
-  const traits = fc.array(fc.constantFrom({}, {}, { tag: 'é' }, { traceContext: 't' }), {
-    minLength: 2,
-  });
+  const traits = fc.array(
+    fc.constantFrom({}, {}, { tag: 'é' }, { traceContext: 't' }, { tag: 'a|b' }),
+    {
+      minLength: 2,
+    },
+  );
   const { batcher, served, send } = await openNode();
   await send({ messageId: 'creates the topic' });
   await fc.assert(
@@ -264,22 +337,27 @@ test('no draft of a batch reaches a topic that the request does not name', async
   equal(broker.counters.sent, 0);
 });
 
-test('whatever byte of a draft that the leader decodes is changed, it is refused or stored as a valid record', async () => {
-  const { serve, replica } = await openBroker();
-  const request = draftsOf({ messages: [outgoing({ replyTo, delayMs: 5, keys: ['k'] })] })!;
-  let refusedCount = 0;
-  for (let at = 0; at < request.drafts.length; at++) {
-    for (const byte of [0, 1, 2, 0x2d, 0xff]) {
-      const drafts = Uint8Array.from(request.drafts).with(at, byte);
-      try {
-        const { outcomes } = await serve({ ...request, drafts }, 'draftsSent');
-        const stored = await findMessageAt(replica, outcomes[0]!.receipts[0]!.physicalOffset);
-        encodeMessageRecord(stored!);
-      } catch (error) {
-        if (!(error instanceof BrokerError)) throw error;
-        refusedCount++;
+for (const [kind, traits] of [
+  ['decodes', { replyTo, delayMs: 5 }],
+  ['holds', { delayMs: 5 }],
+] as const) {
+  test(`whatever byte of a draft that the leader ${kind} is changed, it is refused or stored as a valid record`, async () => {
+    const { serve, replica } = await openBroker();
+    const request = draftsOf({ messages: [outgoing({ ...traits, keys: ['k'] })] })!;
+    let refusedCount = 0;
+    for (let at = 0; at < request.drafts.length; at++) {
+      for (const byte of [0, 1, 2, 0x2d, 0xff]) {
+        const drafts = Uint8Array.from(request.drafts).with(at, byte);
+        try {
+          const { outcomes } = await serve({ ...request, drafts }, 'draftsSent');
+          const stored = await findMessageAt(replica, outcomes[0]!.receipts[0]!.physicalOffset);
+          encodeMessageRecord(stored!);
+        } catch (error) {
+          if (!(error instanceof BrokerError)) throw error;
+          refusedCount++;
+        }
       }
     }
-  }
-  ok(refusedCount > 0);
-});
+    ok(refusedCount > 0);
+  });
+}

@@ -58,7 +58,7 @@ export function withStoringGroup<A extends BrokerResponse>(
   return { ...answer, outcomes };
 }
 
-/** The leader copies a plain draft with the sender that it contains. Other drafts get their sender from `clientId`. */
+/** The leader copies a plain draft with the sender that it contains. It writes other drafts again if `clientId` names another sender. */
 function markedDrafts(
   { drafts, sends }: SendDraftsRequest,
   entryGroup: string,

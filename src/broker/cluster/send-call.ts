@@ -16,7 +16,7 @@ import {
   type SendOutcome,
   type SendResult,
 } from '../common/broker-api.ts';
-import { decodeEncodedSend } from '../common/drafts.ts';
+import { decodeEncodedSend, joinedDrafts } from '../common/drafts.ts';
 import type { QueuedSend } from './send-lanes.ts';
 
 /** Passes calls to this node's own broker group on at once, in their order. @throws BrokerError */
@@ -72,7 +72,7 @@ function requestOf(queued: readonly QueuedSend[], isShort: boolean): SendDraftsR
   const request = {
     kind: 'sendDrafts',
     topics: [...topics],
-    drafts: draftsOf(sends),
+    drafts: joinedDrafts(sends.map((send) => send.drafts)),
     quotaUsers,
   } as const;
   if (isShort) {
@@ -87,18 +87,6 @@ function requestOf(queued: readonly QueuedSend[], isShort: boolean): SendDraftsR
 
 function authorizedUserIn({ context }: EncodedSend): string | undefined {
   return context.authorizedUsers?.[0]?.user;
-}
-
-/** Each port writes its drafts contiguously, so most calls need no copy. */
-function draftsOf(sends: readonly EncodedSend[]): Uint8Array {
-  const { buffer, byteOffset } = sends[0]!.drafts; // a call is made for a send
-  let end = byteOffset;
-  for (const { drafts } of sends) {
-    if (drafts.buffer !== buffer || drafts.byteOffset !== end)
-      return Buffer.concat(sends.map((send) => send.drafts));
-    end += drafts.length;
-  }
-  return new Uint8Array(buffer, byteOffset, end - byteOffset);
 }
 
 function resultOf(outcome: SendOutcome): SendResult {

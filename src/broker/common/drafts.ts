@@ -1,7 +1,6 @@
 /** Converts between sends and drafts (protocol/message-draft.ts). */
 import { viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import { KIB } from '../../base/sizes.ts';
 import { unclearedBytes } from '../../base/slab.ts';
 import { QueueOffset } from '../../base/units.ts';
 import {
@@ -22,7 +21,8 @@ import {
 import { contentsOf, REGION_PROPERTY, storedMessageOf } from '../../protocol/message-contents.ts';
 import {
   ANY_QUEUE,
-  hasPlainHead,
+  type DraftRecord,
+  hasValidHead,
   NO_HOST,
   storedMessageOfDraft,
 } from '../../protocol/message-draft.ts';
@@ -38,7 +38,7 @@ import {
 } from './broker-api.ts';
 import { JOINT_CALLS } from './limits/produce.ts';
 import { senderOf } from './message-identity.ts';
-import { type PlainProperties, plainPropertiesIn } from './plain-properties.ts';
+import { type PlainProperties, propertiesIn } from './plain-properties.ts';
 import { checkSend } from './send-validation.ts';
 
 const checkedLayout = emptyLayout();
@@ -65,9 +65,7 @@ export function draftsOf(send: Send): SendDraftsRequest | null {
   }
   const { topic, isTraced: isClassic = false } = messages[0]!; // checked
   const sender = clientId === undefined ? null : senderOf(clientId);
-  const records = messages.map((message) =>
-    recordOf(storedMessageOf(message, sender, NO_PLACE, NO_HOST)),
-  );
+  const records = messages.map((message) => draftOf(message, sender));
   const firstChecks = messages.some(({ isTransactional }) => isTransactional)
     ? messages.map(({ firstCheckAfterMs }) => ({ afterMs: firstCheckAfterMs }))
     : [];
@@ -75,7 +73,7 @@ export function draftsOf(send: Send): SendDraftsRequest | null {
   return {
     kind: 'sendDrafts',
     topics: [topic],
-    drafts: count === 1 ? records[0]! : Buffer.concat(records), // one for each
+    drafts: joinedDrafts(records),
     quotaUsers: user === undefined ? [] : [{ from: 0, user }],
     sends: [{ count, clientId, queueId, isClassic, isOrdered: isOrdered(send), firstChecks }],
   };
@@ -85,31 +83,55 @@ export function draftsOf(send: Send): SendDraftsRequest | null {
 export function plainIdIn(draft: Uint8Array): PlainProperties | null {
   const view = viewOf(draft);
   const layout = messageLayoutAt(view, 0, checkedLayout);
-  const mayBePlain =
-    layout.bodySizeBytes <= JOINT_CALLS.sendSizeBytesMax && hasPlainHead(view, layout);
-  return mayBePlain ? plainPropertiesIn(view, layout.propertiesAt, draft.length) : null;
+  if (layout.bodySizeBytes > JOINT_CALLS.sendSizeBytesMax || !hasValidHead(view, layout))
+    return null;
+  const properties = propertiesIn(view, layout.propertiesAt, draft.length);
+  return properties?.special === null ? properties : null;
 }
 
-/** Successive small records lie side by side in a block, so a call that carries several of them needs no copy. */
-const BLOCK_SIZE_BYTES = 64 * KIB;
+/** Successive small drafts lie side by side in a block, so a call that carries several of them needs no copy. */
 let block = blockOf(0);
 
 function blockOf(sizeBytes: number) {
   const bytes = unclearedBytes(sizeBytes);
-  return { buffer: bytes.buffer, bytes, view: viewOf(bytes), usedBytes: 0 };
+  return { buffer: bytes.buffer, bytes, view: viewOf(bytes), at: 0, end: 0 };
 }
 
-function recordOf(message: StoredMessage): Uint8Array {
-  const form = recordFormOf(message);
-  const { sizeBytes } = form;
-  const isLarge = 2 * sizeBytes > BLOCK_SIZE_BYTES;
-  if (!isLarge && block.usedBytes + sizeBytes > block.bytes.length)
-    block = blockOf(BLOCK_SIZE_BYTES);
-  const target = isLarge ? blockOf(sizeBytes) : block;
-  const at = target.usedBytes;
-  target.usedBytes += sizeBytes;
-  writeMessageRecord(target.bytes, target.view, at, message, form);
-  return new Uint8Array(target.buffer, at, sizeBytes);
+/** @returns a block in which the caller has to write from `at` to `end`; both are valid until the next call */
+export function roomForDraft(sizeBytes: number): Readonly<typeof block> {
+  const isLarge = 2 * sizeBytes > JOINT_CALLS.sizeBytesMax;
+  if (!isLarge && block.end + sizeBytes > block.bytes.length)
+    block = blockOf(JOINT_CALLS.sizeBytesMax);
+  const room = isLarge ? blockOf(sizeBytes) : block;
+  room.at = room.end;
+  room.end += sizeBytes;
+  return room;
+}
+
+/** @param message a valid one */
+export function draftOf(
+  message: OutgoingMessage,
+  sender: string | null,
+  liteOrderKey: number | null = null,
+): Uint8Array {
+  const stored = storedMessageOf(message, sender, NO_PLACE, NO_HOST, liteOrderKey);
+  const form = recordFormOf(stored);
+  const { buffer, bytes, view, at } = roomForDraft(form.sizeBytes);
+  writeMessageRecord(bytes, view, at, stored, form);
+  return new Uint8Array(buffer, at, form.sizeBytes);
+}
+
+/** Copies them only if they are not adjacent. @param parts not empty */
+export function joinedDrafts(parts: readonly Uint8Array[]): Uint8Array {
+  const first = parts[0]!; // not empty
+  if (parts.length === 1) return first;
+  const { buffer, byteOffset } = first;
+  let end = byteOffset;
+  for (const part of parts) {
+    if (part.byteOffset !== end || part.buffer !== buffer) return Buffer.concat(parts);
+    end += part.length;
+  }
+  return new Uint8Array(buffer, byteOffset, end - byteOffset);
 }
 
 /** @throws BrokerError when the bytes are not records */
@@ -146,12 +168,14 @@ export function queueKeysOf(drafts: Uint8Array, { queueId, isOrdered }: DraftedS
   return { queueId, messageGroup, messageId: properties?.get(MESSAGE_PROPERTY.uniqueKey) ?? '' };
 }
 
-/** The message that a `send` request would carry for this plain draft. */
-export function decodeDraft(drafts: DataView, layout: MessageLayout): SentMessage {
-  const stored = storedMessageOfDraft(drafts, layout);
+/** The message that a `send` request would carry for a draft that the leader can copy. */
+export function decodeDraft(
+  { view, layout }: DraftRecord,
+  firstCheckAfterMs?: number,
+): SentMessage {
+  const stored = storedMessageOfDraft(view, layout);
   const sender = stored.properties.get(MESSAGE_PROPERTY.sender) ?? null;
-  const isTraced = stored.properties.has(REGION_PROPERTY);
-  return { message: Object.assign(contentsOf(stored), { isTraced }), sender };
+  return { message: messageOf(stored, firstCheckAfterMs), sender };
 }
 
 /** Decodes a send for a leader that takes no drafts, and for traces. @throws BrokerError messageCorrupted */
@@ -159,7 +183,7 @@ export function decodeEncodedSend({ drafts, drafted, plainId, quotaUser }: Encod
   const view = viewOf(drafts);
   const layouts = layoutsOf(view);
   if (plainId?.isClassic !== true) return { ...decodeSend(drafts, layouts, drafted), quotaUser };
-  const messages = layouts.map((layout) => decodeDraft(view, layout).message);
+  const messages = layouts.map((layout) => decodeDraft({ view, layout }).message);
   return { messages, clientId: drafted.clientId, queueId: drafted.queueId, quotaUser };
 }
 

@@ -6,7 +6,7 @@
  * A repeat has the same sender, id and contents. If the sender is unknown, born host, port and time stand in for it: a
  * gateway's retry keeps them, a client's does not.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { crc32 } from '../../base/crc32.ts';
 import { LruCache } from '../../base/lru-cache.ts';
 import { formatHostAddress, parseHostAddress } from '../../protocol/message/host-address.ts';
@@ -65,14 +65,14 @@ export function senderOf(clientId: string): string {
   if (known !== undefined) return known;
   const via = VIA.exec(clientId);
   const [, group = '', node = ''] = via ?? [];
-  const hash = hashOf(clientId.slice(0, via?.index)).slice(0, SENDER_LENGTH);
-  const sender = hash + (group && entryMarkOf(group)) + node;
+  const sender = hashOf(clientId.slice(0, via?.index)) + (group && entryMarkOf(group)) + node;
   senders.set(clientId, sender);
   return sender;
 }
 
-function hashOf(text: string): string {
-  return createHash('sha256').update(text).digest('base64url');
+/** @returns {@link SENDER_LENGTH} characters */
+export function hashOf(text: string): string {
+  return hash('sha256', text, 'base64url').slice(0, SENDER_LENGTH);
 }
 
 export function clientIdVia(clientId: string, entryGroup: string): string {
@@ -171,9 +171,9 @@ export function printOf(
 
 /** FNV-1a with a fold, because the index of places uses the low bits. */
 function withText(print: number, text: string): number {
-  let hash = print | 0;
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), FNV_PRIME);
-  return hash ^ (hash >>> 15);
+  let mixed = print | 0;
+  for (let i = 0; i < text.length; i++) mixed = Math.imul(mixed ^ text.charCodeAt(i), FNV_PRIME);
+  return mixed ^ (mixed >>> 15);
 }
 
 /** The origin is normalised as in a record, however the client writes its address. */

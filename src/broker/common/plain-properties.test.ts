@@ -6,7 +6,7 @@ import { viewOf } from '../../base/bytes.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
 import { REGION, REGION_PROPERTY } from '../../protocol/message-contents.ts';
 import { senderOf } from './message-identity.ts';
-import { plainPropertiesIn, plainPropertiesOfClient } from './plain-properties.ts';
+import { plainPropertiesOfClient, propertiesIn } from './plain-properties.ts';
 
 const SENDER = `${MESSAGE_PROPERTY.sender}\x01${senderOf('client')}\x02`;
 const OWN_REGION = `${REGION_PROPERTY}\x01${REGION}\x02`;
@@ -17,14 +17,15 @@ function bothChecksAgree(own: string): boolean {
   const properties = new ByteBuilder().binary(own);
   const id = plainPropertiesOfClient(properties);
   properties.binary(SENDER + OWN_REGION);
-  deepEqual(id, plainPropertiesIn(properties.view, 0, properties.length));
+  const whole = propertiesIn(properties.view, 0, properties.length);
+  deepEqual(id, whole?.special === null ? { ...whole, senderFrom: 0, senderTo: 0 } : null);
   return id !== null;
 }
 
 test('the port finds plain what a leader would find plain with sender and region added', () => {
   const aProperty = fc.constantFrom(
     ...[ID, ID, SENDER, OWN_REGION, 'KEYS\x01a b\x02', 'KEYS\x01a a\x02', 'TAGS\x01a|b\x02'],
-    ...['colour\x01\x02', '\x01v\x02', 'name\x02', 'UNIQ_KEY\x01a"\x02'],
+    ...['colour\x01\x02', '\x01v\x02', 'name\x02', 'UNIQ_KEY\x01a"\x02', 'DELAY\x011\x02'],
   );
   fc.assert(
     fc.property(fc.array(aProperty, { maxLength: 4 }), (own) => void bothChecksAgree(own.join(''))),
@@ -40,7 +41,7 @@ test('both checks have the same limit of size', () => {
 
 function scanned(...parts: readonly (string | Uint8Array)[]) {
   const bytes = Buffer.concat(parts.map((part) => Buffer.from(part)));
-  return plainPropertiesIn(viewOf(bytes), 0, bytes.length);
+  return propertiesIn(viewOf(bytes), 0, bytes.length);
 }
 
 test('values may be any valid UTF-8, but names and ids are ASCII', () => {

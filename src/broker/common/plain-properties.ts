@@ -1,7 +1,6 @@
 /**
  * Recognises, on bytes, properties that send-validation.ts would accept and that `propertiesOf` would write the same way:
- * UTF-8 without control characters, well within every limit, of a normal or an ordered message. It refuses nothing; the leader
- * decodes other messages.
+ * UTF-8 without control characters, and well within every limit. It refuses nothing; the leader decodes other messages.
  *
  * Danger: a retry may use the other encoding. It is recognised only if both encodings store the same properties.
  */
@@ -47,6 +46,8 @@ const HAS = {
   group: 64,
   onceKey: 128,
   onceSince: 256,
+  /** Any of {@link SPECIAL_NAMES}. */
+  special: 512,
 } as const;
 const ASCII_KINDS = HAS.id | HAS.sender;
 const NAME = {
@@ -63,19 +64,32 @@ const NAME = {
 const OWN_REGION = new KnownText(REGION);
 const FIFO = new KnownText(FIFO_TYPE);
 const OTHER = 0;
-type Kind = (typeof HAS)[keyof typeof HAS] | typeof OTHER;
+type Kind = (typeof HAS)[Exclude<keyof typeof HAS, 'special'>] | typeof OTHER;
+/** A message with one of these is not plain, but the leader copies it. */
+const SPECIAL_NAMES: ReadonlySet<string> = new Set([
+  MESSAGE_PROPERTY.delayLevel,
+  MESSAGE_PROPERTY.delayMs,
+  MESSAGE_PROPERTY.deliverAtMs,
+  MESSAGE_PROPERTY.transactional,
+  MESSAGE_PROPERTY.producerGroup,
+  MESSAGE_PROPERTY.traceContext,
+]);
 /** Sender and region, each with two separators. */
 const ADDED_SIZE_BYTES =
   NAME.sender.length + SENDER_LENGTH + NAME.region.length + REGION.length + 4;
 
 export type { PlainProperties };
 
-/** null: the properties are not plain. */
-export function plainPropertiesIn(
-  view: DataView,
-  from: number,
-  to: number,
-): PlainProperties | null {
+export interface ScannedProperties extends PlainProperties {
+  /** The sender is empty if there is none. */
+  readonly senderFrom: number;
+  readonly senderTo: number;
+  /** Their values are unchecked. null: the properties are plain. */
+  readonly special: ReadonlyMap<string, string> | null;
+}
+
+/** null: the properties need decoding. */
+export function propertiesIn(view: DataView, from: number, to: number): ScannedProperties | null {
   if (to - from > PLAIN_PROPERTIES_SIZE_BYTES_MAX + ENTRY_MARK_LENGTH_MAX) return null;
   return scan(view, from, to, 0);
 }
@@ -86,7 +100,7 @@ export function plainPropertiesIn(
  */
 export function plainPropertiesOfClient({ view, length }: ByteBuilder): PlainProperties | null {
   if (length + ADDED_SIZE_BYTES > PLAIN_PROPERTIES_SIZE_BYTES_MAX) return null;
-  return scan(view, 0, length, HAS.sender | HAS.region | HAS.type);
+  return scan(view, 0, length, HAS.sender | HAS.region | HAS.type | HAS.special);
 }
 
 /** @param barredKinds bits of the properties that must not be there */
@@ -95,12 +109,12 @@ function scan(
   from: number,
   to: number,
   barredKinds: number,
-): PlainProperties | null {
-  let id: ByteRange | null = null;
+): ScannedProperties | null {
+  let [idFrom, idTo, senderFrom, senderTo] = [0, 0, 0, 0];
+  let special: Map<string, string> | null = null;
   let group: ByteRange | null = null;
   let seen = 0;
   let isAscii = true;
-  let sizeBytes = to - from;
   let userNames: Set<string> | null = null;
   for (let at = from; at < to; ) {
     const nameEnd = printableEnd(view, at, to);
@@ -123,24 +137,39 @@ function scan(
       const name = bytesAt(view, at, nameEnd).toString('latin1');
       userNames ??= new Set();
       if (name === '' || name.startsWith(' ') || name === LMQ_PROPERTY) return null;
-      if (RESERVED_PROPERTIES.has(name) || userNames.has(name)) return null;
+      if (userNames.has(name)) return null;
       userNames.add(name);
+      if (RESERVED_PROPERTIES.has(name)) {
+        if ((barredKinds & HAS.special) !== 0 || !SPECIAL_NAMES.has(name)) return null;
+        special ??= new Map();
+        special.set(name, bytesAt(view, nameEnd + 1, end).toString());
+      }
     }
-    if (kind === HAS.id) id = { from: nameEnd + 1, to: end };
+    if (kind === HAS.id) [idFrom, idTo] = [nameEnd + 1, end];
+    if (kind === HAS.sender) [senderFrom, senderTo] = [nameEnd + 1, end];
     if (kind === HAS.group) group = { from: nameEnd + 1, to: end };
-    if (kind === HAS.sender) sizeBytes -= end - (nameEnd + 1) - SENDER_LENGTH;
     at = end + 1;
   }
-  if (id === null || sizeBytes > PLAIN_PROPERTIES_SIZE_BYTES_MAX) return null;
+  const markLength = Math.max(0, senderTo - senderFrom - SENDER_LENGTH);
+  if (idTo === 0 || to - from - markLength > PLAIN_PROPERTIES_SIZE_BYTES_MAX) return null;
   // The region property is not allowed if the classic port is about to add it.
   const isClassic = ((seen | barredKinds) & HAS.region) !== 0;
+  let messageGroup: string | undefined;
   // Without the type, the name of the message group is an ordinary property.
-  if ((seen & HAS.type) === 0)
-    return { from: id.from, to: id.to, messageGroup: undefined, isAscii, isClassic };
-  const messageGroup = group === null ? '' : bytesAt(view, group.from, group.to).toString();
-  return isMessageGroup(messageGroup)
-    ? { from: id.from, to: id.to, messageGroup, isAscii, isClassic }
-    : null;
+  if ((seen & HAS.type) !== 0) {
+    messageGroup = group === null ? '' : bytesAt(view, group.from, group.to).toString();
+    if (!isMessageGroup(messageGroup)) return null;
+  }
+  return {
+    from: idFrom,
+    to: idTo,
+    messageGroup,
+    isAscii,
+    isClassic,
+    senderFrom,
+    senderTo,
+    special,
+  };
 }
 
 /** @returns the place of the first ASCII control character, or `to` */

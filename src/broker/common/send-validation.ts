@@ -98,11 +98,8 @@ function checkOneQueue(request: Send, first: OutgoingMessage): void {
 }
 
 /** Applies the configured limit. @throws BrokerError bodyTooLarge */
-export function checkBodySizes({ messages }: Send, sizeBytesMax: number): void {
-  for (const { body } of messages) {
-    if (body.length <= sizeBytesMax) continue;
-    throw brokerError('bodyAboveSetting', { sizeBytes: body.length, sizeBytesMax });
-  }
+export function checkBodySize(sizeBytes: number, sizeBytesMax: number): void {
+  if (sizeBytes > sizeBytesMax) throw brokerError('bodyAboveSetting', { sizeBytes, sizeBytesMax });
 }
 
 /**
@@ -132,6 +129,10 @@ function checkContents(message: OutgoingMessage): void {
   checkTransaction(message);
 }
 
+export function isClientText(text: string): boolean {
+  return Buffer.byteLength(text) <= LIMITS.clientTextSizeBytesMax && !hasControlCharacter(text);
+}
+
 function checkClientTexts({ producerGroup, replyTo }: OutgoingMessage): void {
   if (producerGroup === undefined && replyTo === undefined) return;
   for (const text of [
@@ -140,9 +141,7 @@ function checkClientTexts({ producerGroup, replyTo }: OutgoingMessage): void {
     replyTo?.correlationId,
     replyTo?.clusterName,
   ]) {
-    if (text === undefined) continue;
-    if (Buffer.byteLength(text) <= LIMITS.clientTextSizeBytesMax && !hasControlCharacter(text))
-      continue;
+    if (text === undefined || isClientText(text)) continue;
     throw brokerError('clientText', {
       text: quoted(text),
       sizeBytesMax: LIMITS.clientTextSizeBytesMax,

@@ -20,6 +20,12 @@ import type { Costs } from './cost-counter.ts';
 
 const BOUNDS = {
   'classic send': { heapBytes: 33_000, bufferBytes: 12_500, promises: 4.8, systemCalls: 2.5 },
+  'classic send in a batch of 16': {
+    heapBytes: 20_500,
+    bufferBytes: 16_400,
+    promises: 4.1,
+    systemCalls: 2.5,
+  },
   'gRPC send': { heapBytes: 35_000, bufferBytes: 14_500, promises: 4.8, systemCalls: 2.5 },
   'gRPC receive and acknowledge': {
     heapBytes: 41_000,
@@ -31,6 +37,7 @@ const BOUNDS = {
 const MEASURES = ['heapBytes', 'bufferBytes', 'promises', 'systemCalls'] as const;
 
 const BURST_SIZE = 32;
+const BATCH_SIZE = 16;
 const BURSTS_PER_ROUND = 6;
 const ROUND_COUNT = 16;
 const BODY = Buffer.alloc(1_024, 'm');
@@ -47,8 +54,9 @@ function burstsAt(
   options: SenderOptions,
 ): Record<Path, () => Promise<void>> {
   const classic = openSender('remoting', node.remoting, options);
+  const batches = openSender('remoting', node.remoting, { ...options, batchSize: BATCH_SIZE });
   const grpc = new BurstClient(node.grpc, options);
-  for (const client of [classic, grpc]) owner.after(async () => client.close());
+  for (const client of [classic, batches, grpc]) owner.after(async () => client.close());
   const { topic: name } = options;
   const succeed = async (method: string, requests: readonly object[]) => {
     const answers = await grpc.call<{ status: Status }>(method, requests);
@@ -59,6 +67,10 @@ function burstsAt(
   return {
     'classic send': async () => {
       for (const refusal of await Promise.all(burstOf(classic.send))) equal(refusal, null);
+    },
+    'classic send in a batch of 16': async () => {
+      const sending = Array.from({ length: BURST_SIZE / BATCH_SIZE }, batches.send);
+      for (const refusal of await Promise.all(sending)) equal(refusal, null);
     },
     'gRPC send': () => succeed('sendMessage', burstOf(aSend)),
     'gRPC receive and acknowledge': async () => {

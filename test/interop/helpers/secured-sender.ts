@@ -19,6 +19,8 @@ export interface SenderOptions {
   readonly topic: string;
   readonly tls: SecureContextOptions | null;
   readonly credentials: Credentials | null;
+  /** Over the classic protocol, each send is a batch of this many messages. */
+  readonly batchSize?: number;
 }
 
 export interface Sender {
@@ -148,12 +150,30 @@ function classicSender(address: string, options: SenderOptions, newId: () => str
         waiting.set(++lastId, resolve);
         socket.cork();
         process.nextTick(() => socket.uncork());
-        socket.write(frameOf(options, lastId, newId()));
+        socket.write(frameOf(options, lastId, newId));
       }),
   };
 }
 
-function frameOf({ credentials, topic }: SenderOptions, opaque: number, id: string): Buffer {
+/** A message as the Java client writes it into a batch. */
+function batched(id: string): Buffer {
+  const properties = Buffer.from(`KEYS\x01key-${id}\x02UNIQ_KEY\x01${id}\x02WAIT\x01true`);
+  const [head, length] = [Buffer.alloc(20), Buffer.alloc(2)];
+  head.writeUInt32BE(head.length + BODY.length + length.length + properties.length);
+  head.writeUInt32BE(BODY.length, 16);
+  length.writeUInt16BE(properties.length);
+  return Buffer.concat([head, BODY, length, properties]);
+}
+
+function frameOf(
+  { batchSize, credentials, topic }: SenderOptions,
+  opaque: number,
+  newId: () => string,
+): Buffer {
+  const body =
+    batchSize === undefined
+      ? BODY
+      : Buffer.concat(Array.from({ length: batchSize }, () => batched(newId())));
   // In the order of their names, in which they are signed.
   const extFields: Record<string, string> = {
     ...(credentials !== null && { AccessKey: credentials.user }),
@@ -165,17 +185,18 @@ function frameOf({ credentials, topic }: SenderOptions, opaque: number, id: stri
     f: '0',
     g: '1',
     h: '0',
-    i: `UNIQ_KEY\x01${id}\x02`,
+    i: `UNIQ_KEY\x01${newId()}\x02`,
+    ...(batchSize !== undefined && { m: 'true' }),
   };
   if (credentials !== null) {
     extFields['Signature'] = createHmac('sha1', credentials.secret)
       .update(Object.values(extFields).join(''))
-      .update(BODY)
+      .update(body)
       .digest('base64');
   }
   const header = Buffer.from(
     JSON.stringify({
-      code: REQUEST_CODE.sendMessageV2,
+      code: batchSize === undefined ? REQUEST_CODE.sendMessageV2 : REQUEST_CODE.sendBatchMessage,
       extFields,
       flag: 0,
       language: 'JAVA',
@@ -185,7 +206,7 @@ function frameOf({ credentials, topic }: SenderOptions, opaque: number, id: stri
     }),
   );
   const sizes = Buffer.alloc(8);
-  sizes.writeUInt32BE(4 + header.length + BODY.length);
+  sizes.writeUInt32BE(4 + header.length + body.length);
   sizes.writeUInt32BE(header.length, 4);
-  return Buffer.concat([sizes, header, BODY]);
+  return Buffer.concat([sizes, header, body]);
 }

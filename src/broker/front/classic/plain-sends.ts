@@ -5,7 +5,6 @@
 import { nextTick } from 'node:process';
 import { ByteBuilder } from '../../../base/byte-builder.ts';
 import { indexOfByte, KnownText } from '../../../base/byte-scan.ts';
-import { viewOf } from '../../../base/bytes.ts';
 import { crc32OfRange } from '../../../base/crc32.ts';
 import type { FrameRange } from '../../../base/frame-splitter.ts';
 import { RepeatedText } from '../../../base/repeated-text.ts';
@@ -38,6 +37,7 @@ import {
   type SendResult,
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
+import { roomForDraft } from '../../common/drafts.ts';
 import { NAME_LIMITS } from '../../common/limits/metadata.ts';
 import { JOINT_CALLS } from '../../common/limits/produce.ts';
 import { senderOf } from '../../common/message-identity.ts';
@@ -132,10 +132,6 @@ export class PlainSends {
   readonly #answers = new ByteBuilder();
   #answered: FrameConnection | null = null;
   #answeredCount = 0;
-  /** Successive drafts share a block until it is full. */
-  #block = new Uint8Array(0);
-  #view = viewOf(this.#block);
-  #usedBytes = 0;
 
   constructor(environment: Environment) {
     this.#environment = environment;
@@ -221,14 +217,8 @@ export class PlainSends {
     { user, authorizedUsers }: Caller,
   ): PlainSend {
     const sizeBytes = draftSizeOf(parts);
-    if (this.#usedBytes + sizeBytes > this.#block.length) {
-      this.#block = new Uint8Array(Buffer.allocUnsafeSlow(JOINT_CALLS.sizeBytesMax).buffer);
-      this.#view = viewOf(this.#block);
-      this.#usedBytes = 0;
-    }
-    const draftAt = this.#usedBytes;
-    this.#usedBytes += sizeBytes;
-    writeDraft(this.#block, this.#view, draftAt, parts);
+    const { buffer, bytes, view, at: draftAt } = roomForDraft(sizeBytes);
+    writeDraft(bytes, view, draftAt, parts);
     // The properties end where the draft ends.
     const propertiesAt = sizeBytes - parts.properties.length;
     const id = {
@@ -248,7 +238,7 @@ export class PlainSends {
     };
     const send: PlainSend = {
       topic: parts.topic,
-      drafts: this.#block.subarray(draftAt, this.#usedBytes),
+      drafts: new Uint8Array(buffer, draftAt, sizeBytes),
       drafted: {
         count: 1,
         clientId,
@@ -262,7 +252,7 @@ export class PlainSends {
       id,
       context,
       onResult: (result) => this.#answer(send, result),
-      block: this.#view,
+      block: view,
       draftAt,
       producer,
       frame,

@@ -20,7 +20,7 @@ import {
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
 import { MESSAGE_LIMITS } from '../../common/limits/messages.ts';
-import { senderOf } from '../../common/message-identity.ts';
+import { hashOf, senderOf } from '../../common/message-identity.ts';
 import { NO_LISTENER } from '../sessions/sent-receipts.ts';
 import { type Answer, OK } from './answer.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
@@ -120,7 +120,7 @@ const MARKS_OF_DELIVERY = [MESSAGE_PROPERTY.sender, 'CONSUME_START_TIME', 'MAX_O
 
 /** What a retry shares with its first attempt besides the message: the rest of its batch, or the delivery that it passes on. */
 function occasionOf({ properties }: SendHeader, messages: readonly OutgoingMessage[]): string {
-  if (messages.length > 1) return ` ${senderOf(messages.map(({ messageId }) => messageId).join())}`;
+  if (messages.length > 1) return ` ${hashOf(messages.map(({ messageId }) => messageId).join())}`;
   if (!MARKS_OF_DELIVERY.some((name) => properties.includes(name))) return '';
   const parsed = parseProperties(properties);
   const marks = MARKS_OF_DELIVERY.flatMap((name) => parsed?.get(name) ?? []);

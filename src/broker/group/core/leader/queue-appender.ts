@@ -12,8 +12,9 @@ import { InFlightMap } from '../../../../base/in-flight-map.ts';
 import { advance, type QueueOffset, type Term } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import type { HostAddress } from '../../../../protocol/message/host-address.ts';
-import type { MessageLayout, StoredMessage } from '../../../../protocol/message/message-record.ts';
+import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
 import type { QueuePlace } from '../../../../protocol/message-contents.ts';
+import type { DraftRecord } from '../../../../protocol/message-draft.ts';
 import { queueElsewhere } from '../../../../protocol/stored-elsewhere.ts';
 import type { DerivedState, RecordResult } from '../../../../store/state/derived-state.ts';
 import type { Addressee } from '../../../../store/state/features/holds/outbound.ts';
@@ -29,8 +30,7 @@ import { type EncodedRecord, RecordBatch } from './record-batch.ts';
 import { ReservedNames } from './reserved-names.ts';
 
 export interface Drafts {
-  readonly view: DataView;
-  readonly layouts: readonly MessageLayout[];
+  readonly records: readonly DraftRecord[];
   readonly storeHost: HostAddress;
 }
 
@@ -240,8 +240,8 @@ export class QueueAppender {
         nextOffset = advance(nextOffset, 1);
       }
       if (job.drafts !== undefined) {
-        const { view, layouts, storeHost } = job.drafts;
-        for (const layout of layouts) {
+        const { storeHost } = job.drafts;
+        for (const { view, layout } of job.drafts.records) {
           records.addDraft(view, layout, {
             queueId,
             queueOffset: nextOffset,
@@ -272,7 +272,7 @@ function unlessRefused(result: Appended | BrokerError): Appended {
 function split(jobs: readonly AppendJob[], results: readonly RecordResult[]): readonly Appended[] {
   let at = 0;
   return jobs.map((job) => {
-    const messageCount = job.messages.length + (job.drafts?.layouts.length ?? 0);
+    const messageCount = job.messages.length + (job.drafts?.records.length ?? 0);
     const stored = results.slice(at, at + messageCount).map((result) => {
       assert(result.kind === 'messageStored', 'a message record stores a message');
       return result;

@@ -2,7 +2,7 @@
 
 import { DAY_MS } from '../../../../base/durations.ts';
 import { delayMsOfLevel } from '../../../../protocol/delay-levels.ts';
-import type { OutgoingMessage } from '../../../common/broker-api.ts';
+import type { Timing } from '../../../../protocol/message-contents.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 
 export interface DelayLimits {
@@ -19,12 +19,12 @@ export interface DelayLimits {
  * @throws BrokerError illegalDeliveryTime
  */
 export function deliveryTimeOf(
-  { delayLevel = 0, delayMs, ...message }: OutgoingMessage,
+  { delayLevel = 0, delayMs, deliverAtMs: namedMs }: Timing,
   nowMs: number,
   { aheadMsMax, levels }: DelayLimits,
 ): number | null {
   if (delayLevel > 0) return nowMs + delayMsOfLevel(levels, delayLevel);
-  const deliverAtMs = delayMs === undefined ? message.deliverAtMs : nowMs + delayMs;
+  const deliverAtMs = delayMs === undefined ? namedMs : nowMs + delayMs;
   if (deliverAtMs === undefined || deliverAtMs <= nowMs) return null;
   if (deliverAtMs - nowMs <= aheadMsMax) return deliverAtMs;
   const [days, daysMax] = [deliverAtMs - nowMs, aheadMsMax].map((ms) => (ms / DAY_MS).toFixed(1));

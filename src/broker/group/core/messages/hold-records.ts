@@ -1,11 +1,13 @@
 /** Converts between a message and its held record, which is in the log but in no queue yet. */
 
+import { viewOf } from '../../../../base/bytes.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   encodeMessageRecord,
   type StoredMessage,
   SYS_FLAG,
+  SYS_FLAG_AT,
   withHoldId,
 } from '../../../../protocol/message/message-record.ts';
 import type { QueuePlace } from '../../../../protocol/message-contents.ts';
@@ -46,9 +48,18 @@ export function holdRecordsOf(
   holdKind: HoldKind,
   dueMs: number,
 ): HoldRecords {
-  const sysFlag = message.sysFlag | SYS_FLAG.held;
-  const bytes = encodeMessageRecord({ ...message, sysFlag });
-  const { topic } = message;
+  return holdOfRecord(message.topic, encodeMessageRecord(message), holdKind, dueMs);
+}
+
+/** @param bytes a message record, which this marks as held */
+export function holdOfRecord(
+  topic: string,
+  bytes: Uint8Array,
+  holdKind: HoldKind,
+  dueMs: number,
+): HoldRecords {
+  const view = viewOf(bytes);
+  view.setInt32(SYS_FLAG_AT, view.getInt32(SYS_FLAG_AT) | SYS_FLAG.held);
   const command = { kind: 'hold', topic, holdKind, dueMs, sizeBytes: bytes.length } as const;
   return [commandRecord(command), { kind: 'message', bytes }];
 }

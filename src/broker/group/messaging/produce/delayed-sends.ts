@@ -1,15 +1,18 @@
 /** The messages of a send that are held until their delivery time, or until their transaction ends. */
 import { assert } from '../../../../base/assert.ts';
-import { isDelayed, storedMessageOf } from '../../../../protocol/message-contents.ts';
+import { viewOf } from '../../../../base/bytes.ts';
+import type { HostAddress } from '../../../../protocol/message/host-address.ts';
+import { isDelayed, type Timing } from '../../../../protocol/message-contents.ts';
+import { placedSizeOf, writePlacedDraft } from '../../../../protocol/message-draft.ts';
 import type { DerivedState, RecordResult } from '../../../../store/state/derived-state.ts';
 import { HOLD_KIND, type HoldKind } from '../../../../store/state/tables/holds/hold-table.ts';
-import { BrokerError, type OutgoingMessage } from '../../../common/broker-api.ts';
+import { BrokerError } from '../../../common/broker-api.ts';
 import { type DelayLimits, deliveryTimeOf } from '../../core/messages/delivery-time.ts';
 import {
   type HoldRecords,
   heldAt,
   heldPlaceOf,
-  holdRecordsOf,
+  holdOfRecord,
 } from '../../core/messages/hold-records.ts';
 import type { TransactionSettings } from '../../core/messages/transaction-limits.ts';
 import type { Attempt, MessagePlace } from './pending-send.ts';
@@ -21,7 +24,8 @@ export interface DelayedSendsOptions {
   readonly nowMs: number;
   readonly limits: DelayLimits;
   readonly transactions: TransactionSettings;
-  readonly storeHost: string;
+  readonly topic: string;
+  readonly storeHost: HostAddress;
   /** null if the producer left the choice of the queue to the broker. */
   readonly chosenQueueId: number | null;
 }
@@ -31,16 +35,18 @@ export function delayedOf(
   attempts: readonly Attempt[],
   options: DelayedSendsOptions,
 ): DelayedSends {
-  const { state, nowMs, limits, storeHost, chosenQueueId } = options;
+  const { state, nowMs, limits, topic, storeHost, chosenQueueId } = options;
+  const place = Object.assign(heldAt(nowMs, chosenQueueId), { storeHost });
   const delayed = new Map<Attempt, HoldRecords>();
   for (const attempt of attempts) {
-    const { message, sender } = attempt;
-    const wait = waitOf(message, options);
+    const wait = waitOf(attempt.timing, options);
     if (wait === null) continue;
-    const stored = storedMessageOf(message, sender, heldAt(nowMs, chosenQueueId), storeHost);
-    delayed.set(attempt, holdRecordsOf(stored, wait.kind, wait.dueMs));
+    const { view, layout } = attempt.recordIn(state);
+    const bytes = Buffer.allocUnsafe(placedSizeOf(layout, storeHost));
+    writePlacedDraft({ bytes, view: viewOf(bytes) }, 0, view, layout, place);
+    delayed.set(attempt, holdOfRecord(topic, bytes, wait.kind, wait.dueMs));
   }
-  if (attempts.some(({ message }) => isDelayed(message))) {
+  if (attempts.some(({ timing }) => isDelayed(timing))) {
     requireRoom(state.holds.total(HOLD_KIND.delivery), limits);
   }
   return delayed;
@@ -53,7 +59,7 @@ interface Wait {
 
 /** @returns null if the message is not held */
 function waitOf(
-  message: OutgoingMessage,
+  message: Timing,
   { nowMs, limits, transactions }: DelayedSendsOptions,
 ): Wait | null {
   if (message.isTransactional === true) {

@@ -52,7 +52,8 @@ export class KeyedAttempts {
   /** @throws BrokerError */
   of(attempt: Attempt, nowMs: number): KeyedAttempt {
     const { draft } = attempt;
-    if (draft === null) {
+    // The key stays in its place in a plain send, and follows the producer's other properties in any other.
+    if (!draft?.isPlain) {
       const { message, sender } = attempt;
       const { [ONCE_PROPERTY.key]: key, [ONCE_PROPERTY.since]: since } = message.userProperties;
       return new KeyedAttempt({ message, sender }, { key, since }, nowMs);

@@ -1,6 +1,5 @@
 /** Answers what other broker groups ask about retries (earlier-stores.ts, front/classic/repeated-sends.ts). */
 
-import type { PhysicalOffset } from '../../../../base/units.ts';
 import type {
   FirstReceiptsRequest,
   IdsKnownRequest,
@@ -15,7 +14,7 @@ import { CLASSIC_REPEATS, MOVED_SENDS } from '../../../common/limits/produce.ts'
 import { checkSend } from '../../../common/send-validation.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { formerOwnersOf } from './earlier-stores.ts';
-import { Attempt } from './pending-send.ts';
+import { type Attempt, attemptsOf } from './pending-send.ts';
 import type { SendMessage } from './send-message.ts';
 
 const IDS_MAX = MOVED_SENDS.askedIdsMax + MESSAGE_LIMITS.messagesPerSendMax;
@@ -51,8 +50,7 @@ export async function firstAttempts(
 ): Promise<readonly Attempt[]> {
   const { topic, messages, sender = null } = request;
   if (checkSend({ messages }) !== topic || !hasTopic(state, request)) return [];
-  const taken = new Set<PhysicalOffset>();
-  const attempts = messages.map((message) => new Attempt({ message, sender }, taken));
+  const attempts = attemptsOf(messages.map((message) => ({ message, sender })));
   await service.lookUp(topic, attempts);
   return attempts;
 }

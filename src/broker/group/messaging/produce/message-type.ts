@@ -1,29 +1,17 @@
-/** Which types of messages a topic accepts. As in RocketMQ, the fields of a message determine its type. */
+/** Which types of messages a topic accepts. */
 
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import {
   ANY_TYPE,
   acceptedTypes,
   EVERY_TYPE,
-  MESSAGE_TYPES,
   messageTypeName,
 } from '../../../../protocol/message/message-types.ts';
-import { isDelayed } from '../../../../protocol/message-contents.ts';
 import type { DerivedState, TopicConfig } from '../../../../store/state/derived-state.ts';
 import {
   CLASSIC_EXEMPTION,
   topicTypes,
 } from '../../../../store/state/tables/topics/topic-table.ts';
-import type { OutgoingMessage } from '../../../common/broker-api.ts';
-
-/** The first that applies: transaction, delay, fifo, priority, lite, normal. */
-export function messageTypeOf(message: OutgoingMessage): number {
-  if (message.isTransactional === true) return MESSAGE_TYPES.transaction;
-  if (isDelayed(message)) return MESSAGE_TYPES.delay;
-  if (message.messageGroup !== undefined) return MESSAGE_TYPES.fifo;
-  if (message.priority !== undefined) return MESSAGE_TYPES.priority;
-  return message.liteTopic === undefined ? MESSAGE_TYPES.normal : MESSAGE_TYPES.lite;
-}
 
 /**
  * The form stored in the log: ascending, without repeats, and empty for "all types".

@@ -1,11 +1,18 @@
 /** A send and its messages while the leader decides about them, whether they arrived decoded or as drafts. */
+import { viewOf } from '../../../../base/bytes.ts';
 import type { PhysicalOffset } from '../../../../base/units.ts';
-import type { MessageLayout } from '../../../../protocol/message/message-record.ts';
+import { messageLayoutAt } from '../../../../protocol/message/message-record.ts';
 import { MESSAGE_TYPES } from '../../../../protocol/message/message-types.ts';
-import type { MessagePlace as QueuedPlace } from '../../../../store/state/derived-state.ts';
+import { isDelayed, type Timing } from '../../../../protocol/message-contents.ts';
+import type { DraftRecord } from '../../../../protocol/message-draft.ts';
+import type {
+  DerivedState,
+  MessagePlace as QueuedPlace,
+} from '../../../../store/state/derived-state.ts';
+import { liteTopics } from '../../../../store/state/tables/lite/lite-topics.ts';
 import { idHashOf, idTermOf } from '../../../../store/state/tables/messages/index-terms.ts';
 import type { BrokerError, OutgoingMessage, Send } from '../../../common/broker-api.ts';
-import { decodeDraft, type SentMessage } from '../../../common/drafts.ts';
+import { decodeDraft, draftOf, type SentMessage } from '../../../common/drafts.ts';
 import {
   identityOf,
   type MessageIdentity,
@@ -15,7 +22,7 @@ import {
   withoutEntryMark,
 } from '../../../common/message-identity.ts';
 import type { PlainProperties } from '../../../common/plain-properties.ts';
-import { messageTypeOf } from './message-type.ts';
+import { topicNotFound } from '../../core/metadata/metadata.ts';
 
 /** `queueOffset` is the offset that clients see. */
 export interface MessagePlace extends QueuedPlace {
@@ -33,16 +40,17 @@ export interface MessagePlace extends QueuedPlace {
   readonly messageId?: string;
 }
 
-/** A plain draft that has passed validation. The leader copies it. */
-export interface Draft {
-  readonly view: DataView;
-  readonly layout: MessageLayout;
+/** A draft that is valid as it is. */
+export interface Draft extends DraftRecord {
   readonly id: PlainProperties;
   readonly idHash: number;
   readonly isClassic: boolean;
+  readonly timing: Timing;
+  /** It is a plain send of its own. */
+  readonly isPlain: boolean;
 }
 
-/** One message of a send. A plain draft is decoded only if another message may have its id. */
+/** One message of a send. A draft is decoded only if another message may have its id. */
 export class Attempt {
   readonly draft: Draft | null;
   /** Whether the de-duplication window may hold the message's id. Valid for one turn. */
@@ -78,7 +86,7 @@ export class Attempt {
   }
 
   get #decoded(): SentMessage {
-    this.#sent ??= decodeDraft(this.draft!.view, this.draft!.layout); // one of the two is set
+    this.#sent ??= decodeDraft(this.draft!, this.timing.firstCheckAfterMs); // one of the two is set
     return this.#sent;
   }
 
@@ -106,9 +114,19 @@ export class Attempt {
     return (this.draft?.id ?? this.message).messageGroup;
   }
 
+  get timing(): Timing {
+    return this.draft?.timing ?? this.message;
+  }
+
+  /** As in RocketMQ, the fields of a message determine its type. The first that applies counts. */
   get type(): number {
-    if (this.draft === null) return messageTypeOf(this.message);
-    return this.draft.id.messageGroup === undefined ? MESSAGE_TYPES.normal : MESSAGE_TYPES.fifo;
+    const { timing } = this;
+    if (timing.isTransactional === true) return MESSAGE_TYPES.transaction;
+    if (isDelayed(timing)) return MESSAGE_TYPES.delay;
+    if (this.messageGroup !== undefined) return MESSAGE_TYPES.fifo;
+    if (this.draft !== null) return MESSAGE_TYPES.normal;
+    if (this.message.priority !== undefined) return MESSAGE_TYPES.priority;
+    return this.message.liteTopic === undefined ? MESSAGE_TYPES.normal : MESSAGE_TYPES.lite;
   }
 
   /** Only the classic port marks messages as traced. */
@@ -139,13 +157,30 @@ export class Attempt {
     this.#identity ??= identityOf(this.message, this.sender);
     return this.#identity;
   }
+
+  /** What the leader copies into the log. @throws BrokerError */
+  recordIn(state: DerivedState): DraftRecord {
+    if (this.draft !== null) return this.draft;
+    const { message, sender } = this;
+    const view = viewOf(draftOf(message, sender, liteOrderKeyOf(state, message)));
+    return { view, layout: messageLayoutAt(view, 0) };
+  }
+}
+
+/** @returns null if the message has no lite topic */
+function liteOrderKeyOf(state: DerivedState, { topic, liteTopic }: OutgoingMessage): number | null {
+  if (liteTopic === undefined) return null;
+  const row = state.rows(liteTopics).get({ topicNumber: state.topicNumber(topic), liteTopic });
+  // The topic was deleted while the send waited.
+  if (row === null) throw topicNotFound(topic);
+  return row.orderKey;
 }
 
 /** Messages for one queue that are stored together or not at all. A send ends with a refusal, or a place for each message. */
 export interface PendingSend {
   readonly topic: string;
   attempts: readonly Attempt[];
-  /** null for a plain draft. */
+  /** null for drafts that are valid as they are. */
   readonly request: Send | null;
   /** The queue that the producer chose. */
   readonly queueId: number | undefined;
@@ -173,11 +208,16 @@ export function isOrderedSend(send: PendingSend): boolean {
   return messageGroupOf(send) !== undefined || send.request?.messages[0]?.liteTopic !== undefined;
 }
 
+/** @param sources the messages of one send */
+export function attemptsOf(sources: readonly (SentMessage | Draft)[]): readonly Attempt[] {
+  const taken = sources.length > 1 ? new Set<PhysicalOffset>() : null;
+  return sources.map((source) => new Attempt(source, taken));
+}
+
 export function pendingSendOf(request: Send): PendingSend {
   const { messages, clientId, queueId, quotaUser } = request;
   const sender = clientId === undefined ? null : senderOf(clientId);
-  const taken = messages.length > 1 ? new Set<PhysicalOffset>() : null;
-  const attempts = messages.map((message) => new Attempt({ message, sender }, taken));
+  const attempts = attemptsOf(messages.map((message) => ({ message, sender })));
   const topic = messages[0]?.topic ?? '';
   return {
     topic,

@@ -4,17 +4,13 @@
  */
 import type { Term } from '../../../../base/units.ts';
 import type { HostAddress } from '../../../../protocol/message/host-address.ts';
-import { storedMessageOf } from '../../../../protocol/message-contents.ts';
-import { placedSizeOf } from '../../../../protocol/message-draft.ts';
+import { type DraftRecord, placedSizeOf } from '../../../../protocol/message-draft.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { ShownQueue } from '../../../../store/state/features/forks/shown-queue.ts';
-import { liteTopics } from '../../../../store/state/tables/lite/lite-topics.ts';
-import { BrokerError, type OutgoingMessage } from '../../../common/broker-api.ts';
+import { BrokerError } from '../../../common/broker-api.ts';
 import type { BrokerCounters } from '../../../common/counters.ts';
 import { JOINT_CALLS } from '../../../common/limits/produce.ts';
-import type { AppendJob, QueueAppender } from '../../core/leader/queue-appender.ts';
-import { roughSizeOf } from '../../core/leader/record-batch.ts';
-import { topicNotFound } from '../../core/metadata/metadata.ts';
+import type { QueueAppender } from '../../core/leader/queue-appender.ts';
 import type { StandbyLag } from '../../core/standby/standby-lag.ts';
 import type { Claims } from './claims.ts';
 import { type DelayedSends, placesOfDelayed } from './delayed-sends.ts';
@@ -28,7 +24,6 @@ export interface ProposedSendsOptions {
   readonly standbys: Pick<StandbyLag, 'admit' | 'settle'>;
   readonly claims: Claims;
   readonly recent: RecentSends;
-  readonly storeHost: string;
   readonly storeAddress: HostAddress;
 }
 
@@ -40,6 +35,8 @@ interface Append {
   readonly delayed: DelayedSends | null;
   readonly sends: PendingSend[];
   readonly attempts: Attempt[];
+  /** One for each attempt that is not held. */
+  readonly records: DraftRecord[];
   sizeBytes: number;
   takenIdCount: number;
   duplicateCount: number;
@@ -62,25 +59,28 @@ export class ProposedSends {
     });
   }
 
-  /** @param fresh the messages of the send that were not stored before */
+  /** @param fresh the messages of the send that were not stored before @throws BrokerError */
   add(
     send: PendingSend,
     fresh: readonly Attempt[],
     queueId: number,
     delayed: DelayedSends | null,
   ): void {
-    const { claims, standbys, storeAddress } = this.#options;
+    const { claims, standbys, state, storeAddress } = this.#options;
+    const queued = delayed === null ? fresh : fresh.filter((each) => !delayed.has(each));
+    const records = queued.map((attempt) => attempt.recordIn(state));
     standbys.admit(fresh.length);
     const append = this.#appendFor(send, queueId, delayed);
     append.sends.push(send);
     append.duplicateCount += send.attempts.length - fresh.length;
     for (const attempt of fresh) {
-      const { draft } = attempt;
       const wasClaimed = claims.add(attempt, this.#settled);
       if (wasClaimed || attempt.isIdKnown) append.takenIdCount++;
       append.attempts.push(attempt);
-      append.sizeBytes +=
-        draft === null ? roughSizeOf(attempt.message) : placedSizeOf(draft.layout, storeAddress);
+    }
+    for (const record of records) {
+      append.records.push(record);
+      append.sizeBytes += placedSizeOf(record.layout, storeAddress);
     }
   }
 
@@ -104,15 +104,14 @@ export class ProposedSends {
       attempts.length === 1 &&
       attempts[0]!.bodySizeBytes <= JOINT_CALLS.sendSizeBytesMax;
     const open = queues[queueId];
-    const isAlike = open?.attempts[0]?.draft?.view === attempts[0]?.draft?.view;
-    if (mayShare && isAlike && open !== undefined && open.sizeBytes < JOINT_CALLS.sizeBytesMax)
-      return open;
+    if (mayShare && open !== undefined && open.sizeBytes < JOINT_CALLS.sizeBytesMax) return open;
     const append: Append = {
       topic,
       queueId,
       delayed,
       sends: [],
       attempts: [],
+      records: [],
       sizeBytes: 0,
       takenIdCount: 0,
       duplicateCount: 0,
@@ -123,10 +122,14 @@ export class ProposedSends {
   }
 
   async #append(append: Append): Promise<void> {
-    const { appender, claims, counters, recent, standbys, state } = this.#options;
-    const { topic, queueId, delayed, sends, attempts } = append;
+    const { appender, claims, counters, recent, standbys, state, storeAddress } = this.#options;
+    const { topic, queueId, delayed, sends, attempts, records } = append;
+    const commands = delayed === null ? [] : [...delayed.values()].flat();
+    const sizeBytes = commands.reduce((sum, { bytes }) => sum + bytes.length, append.sizeBytes);
+    const drafts = { records, storeHost: storeAddress };
+    const job = { term: this.#term, messages: [], drafts, commands, sizeBytes };
     try {
-      const { stored, others } = await appender.append(topic, queueId, this.#jobOf(append));
+      const { stored, others } = await appender.append(topic, queueId, job);
       const chosenQueueId = sends[0]?.queueId === undefined ? null : queueId;
       const held = delayed === null ? null : placesOfDelayed(state, delayed, others, chosenQueueId);
       let next = 0;
@@ -145,30 +148,6 @@ export class ProposedSends {
       standbys.settle(attempts.length);
       for (const attempt of attempts) claims.release(attempt);
     }
-  }
-
-  /** The sends of one append are all plain drafts or all decoded. */
-  #jobOf({ delayed, attempts, sizeBytes }: Append): AppendJob {
-    const { state, storeHost, storeAddress } = this.#options;
-    const term = this.#term;
-    const view = attempts[0]?.draft?.view;
-    if (view !== undefined) {
-      const layouts = attempts.map(({ draft }) => draft!.layout); // as the first
-      const drafts = { view, layouts, storeHost: storeAddress };
-      return { term, messages: [], drafts, commands: [], sizeBytes };
-    }
-    const queued = delayed === null ? attempts : attempts.filter((each) => !delayed.has(each));
-    const commands = delayed === null ? [] : [...delayed.values()].flat();
-    return {
-      term,
-      messages: queued.map(
-        ({ message, sender }) =>
-          (place) =>
-            storedMessageOf(message, sender, place, storeHost, liteOrderKeyOf(state, message)),
-      ),
-      commands,
-      sizeBytes,
-    };
   }
 }
 
@@ -189,13 +168,4 @@ export async function allEnded(work: readonly Promise<unknown>[]): Promise<void>
   for (const result of await Promise.allSettled(work)) {
     if (result.status === 'rejected') throw result.reason;
   }
-}
-
-/** @returns null if the message has no lite topic */
-function liteOrderKeyOf(state: DerivedState, { topic, liteTopic }: OutgoingMessage): number | null {
-  if (liteTopic === undefined) return null;
-  const row = state.rows(liteTopics).get({ topicNumber: state.topicNumber(topic), liteTopic });
-  // The topic was deleted after the send was admitted.
-  if (row === null) throw topicNotFound(topic);
-  return row.orderKey;
 }

@@ -31,6 +31,9 @@ import { PlaceIndex } from './place-index.ts';
  */
 export function worthLookingFor(attempts: readonly Attempt[]): readonly Attempt[] {
   if (attempts.length <= LIMITS.comparedMax) return attempts;
+  // A fingerprint needs the decoded message, and equal messages have equal ids.
+  const repeatCount = attempts.length - new Set(attempts.map(({ idHash }) => idHash)).size;
+  if (repeatCount < LIMITS.comparedMax) return attempts;
   const countByPrint = new Map<number, number>();
   return attempts.filter(({ print }) => {
     const count = (countByPrint.get(print) ?? 0) + 1;

@@ -1,19 +1,14 @@
-/** Reads and validates the drafts of a request (protocol/message-draft.ts). Plain ones are not decoded. */
+/** Reads and validates the drafts of a request (protocol/message-draft.ts). Only unusual and invalid ones are decoded. */
 import { viewOf } from '../../../../base/bytes.ts';
-import { RepeatedText } from '../../../../base/repeated-text.ts';
-import { type MessageLayout, QUEUE_ID_AT } from '../../../../protocol/message/message-record.ts';
-import { ANY_QUEUE, hasPlainHead } from '../../../../protocol/message-draft.ts';
-import { IndexTerms, idHashOf } from '../../../../store/state/tables/messages/index-terms.ts';
-import {
-  BrokerError,
-  type DraftedSend,
-  type SendDraftsRequest,
-} from '../../../common/broker-api.ts';
+import { QUEUE_ID_AT } from '../../../../protocol/message/message-record.ts';
+import { ANY_QUEUE } from '../../../../protocol/message-draft.ts';
+import { BrokerError, type SendDraftsRequest } from '../../../common/broker-api.ts';
 import { decodeSend, layoutsOf } from '../../../common/drafts.ts';
 import { JOINT_CALLS as LIMITS } from '../../../common/limits/produce.ts';
-import { type PlainProperties, plainPropertiesIn } from '../../../common/plain-properties.ts';
+import type { PlainProperties } from '../../../common/plain-properties.ts';
 import { checkPlainTopic } from '../../../common/send-validation.ts';
-import { Attempt, type PendingSend, pendingSendOf } from './pending-send.ts';
+import { DraftChecker } from './draft-checker.ts';
+import { type Attempt, attemptsOf, type PendingSend, pendingSendOf } from './pending-send.ts';
 import { refuse } from './proposed-sends.ts';
 
 interface DraftsToSend extends SendDraftsRequest {
@@ -23,9 +18,6 @@ interface DraftsToSend extends SendDraftsRequest {
   readonly refusals?: ReadonlyMap<string, BrokerError>;
 }
 
-const topicText = new RepeatedText();
-const idTerm = new IndexTerms();
-
 /** Invalid sends are returned with their refusal set. @throws BrokerError if the bytes are not the records of these sends */
 export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
   const { drafts, quotaUsers, checkedIds, refusals, sends } = request;
@@ -34,7 +26,7 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
     throw new BrokerError('badRequest', why);
   }
   const view = viewOf(drafts);
-  const bytes = Buffer.from(drafts.buffer, drafts.byteOffset, drafts.length);
+  const checker = new DraftChecker(view);
   const layouts = layoutsOf(view);
   const total = sends.reduce((sum, { count }) => sum + count, 0);
   if (sends.length > 0 && (total !== layouts.length || sends.some(({ count }) => count === 0)))
@@ -44,11 +36,12 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
   for (let run = -1, next = 0; next < layouts.length; ) {
     const number = pending.length;
     const drafted = sends[number];
-    const [first, layout] = [next, layouts[next]!]; // below the length
-    next += drafted?.count ?? 1;
+    const layout = layouts[next]!; // below the length
+    const own = layouts.slice(next, next + (drafted?.count ?? 1));
+    next += own.length;
     if (quotaUsers[run + 1]?.from === number) run++;
     const quotaUser = run < 0 ? undefined : quotaUsers[run]?.user;
-    const topic = topicText.read(view, layout.topicAt, layout.topicAt + layout.topicSizeBytes);
+    const topic = checker.topicOf(layout);
     const chosen =
       drafted === undefined ? view.getUint32(layout.at + QUEUE_ID_AT) : drafted.queueId;
     let send: PendingSend = {
@@ -66,20 +59,12 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
     try {
       // Access control has authorized the topics that the request names. Validation refuses a send with several topics.
       if (!topics.has(topic)) throw invalidDraft('is for a topic that the request does not name');
-      const mayCopy = drafted === undefined || isUnchanged(drafted, layout);
-      const id = mayCopy ? plainIdOf(view, layout, checkedIds?.[number]) : null;
-      if (id !== null) {
+      const valid = checker.validDraftsOf(own, drafted, checkedIds?.[number]);
+      if (valid !== null) {
         checkPlainTopic(topic);
-        const idHash = idHashOf(idTerm.readId(bytes, view, id));
-        send.attempts = [
-          new Attempt({ view, layout, id, idHash, isClassic: drafted?.isClassic ?? id.isClassic }),
-        ];
+        send.attempts = attemptsOf(valid);
       } else if (drafted === undefined) throw invalidDraft('is not a plain message');
-      else
-        send = pendingSendOf({
-          ...decodeSend(drafts, layouts.slice(first, next), drafted),
-          quotaUser,
-        });
+      else send = pendingSendOf({ ...decodeSend(drafts, own, drafted), quotaUser });
     } catch (error) {
       refuse(send, error);
     }
@@ -91,25 +76,6 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
 }
 
 const NO_ATTEMPTS: readonly Attempt[] = [];
-
-/** Whether the send is one small message. */
-function isUnchanged({ count }: DraftedSend, layout: MessageLayout): boolean {
-  return count === 1 && layout.bodySizeBytes <= LIMITS.sendSizeBytesMax;
-}
-
-/** @returns null if the draft is not a plain message */
-function plainIdOf(
-  view: DataView,
-  layout: MessageLayout,
-  known?: PlainProperties | null,
-): PlainProperties | null {
-  if (known) {
-    const { from, to, messageGroup, isAscii, isClassic } = known;
-    return { from: layout.at + from, to: layout.at + to, messageGroup, isAscii, isClassic };
-  }
-  const end = layout.at + layout.sizeBytes;
-  return hasPlainHead(view, layout) ? plainPropertiesIn(view, layout.propertiesAt, end) : null;
-}
 
 function invalidDraft(why: string): BrokerError {
   return new BrokerError('messageCorrupted', `The draft ${why}.`);

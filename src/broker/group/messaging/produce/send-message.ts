@@ -18,7 +18,8 @@ import type { Replica } from '../../../../replica/replica.ts';
 import type { TopicConfig } from '../../../../store/state/derived-state.ts';
 import { BrokerError, type Send } from '../../../common/broker-api.ts';
 import type { BrokerCounters } from '../../../common/counters.ts';
-import { checkBodySizes, checkSend } from '../../../common/send-validation.ts';
+import { JOINT_CALLS } from '../../../common/limits/produce.ts';
+import { checkBodySize, checkSend } from '../../../common/send-validation.ts';
 import type { DiskSpaceGate } from '../../core/leader/disk-space-gate.ts';
 import type { LeaderTime } from '../../core/leader/leader-time.ts';
 import type { Proposer } from '../../core/leader/proposer.ts';
@@ -91,7 +92,7 @@ export class SendMessage {
     this.#ownGroup = ownGroup;
     this.#earlier = new EarlierStores(ownGroup);
     this.#repeats = new RepeatCheck(options);
-    this.#parts = { state, appender, counters, standbys, claims, recent, storeHost, storeAddress };
+    this.#parts = { state, appender, counters, standbys, claims, recent, storeAddress };
   }
 
   /** Decides about each send as if it came alone. @throws LeadershipLost */
@@ -113,10 +114,10 @@ export class SendMessage {
    * @throws BrokerError; with `elsewhere` if another broker group has the topic's keys
    */
   async rehearse(request: Send): Promise<string | undefined> {
-    const { gate, metadata, settings, state } = this.#options;
-    checkBodySizes(request, settings.get('body-size-bytes-max'));
-    const topic = checkSend(request);
+    const { gate, metadata, state } = this.#options;
     const send = pendingSendOf(request);
+    this.#checkBodySizes(send);
+    const topic = checkSend(request);
     const refusal = new SendRights(this.#ownGroup).refusalOf(send, state.layout(topic));
     const keyed = this.#keyedOf(topic, new Map(), refusal);
     if (refusal !== null && refusal.elsewhere === undefined) throw refusal;
@@ -144,10 +145,10 @@ export class SendMessage {
   /** @returns whether the send can be admitted in this turn; if not, it is refused or added to `work` */
   #validate(send: PendingSend, work: Promise<void>[]): boolean {
     const { request } = send;
-    // A plain draft was validated when it was read, and is smaller than any setting of the body size.
-    if (request === null) return true;
     try {
-      checkBodySizes(request, this.#options.settings.get('body-size-bytes-max'));
+      this.#checkBodySizes(send);
+      // Drafts were validated when they were read.
+      if (request === null) return true;
       if (request.messages[0]?.liteTopic === undefined) {
         checkSend(request);
         return true;
@@ -160,6 +161,15 @@ export class SendMessage {
       refuse(send, error);
     }
     return false;
+  }
+
+  /** @throws BrokerError */
+  #checkBodySizes({ attempts }: PendingSend): void {
+    for (const { bodySizeBytes } of attempts) {
+      // The setting is never below this size.
+      if (bodySizeBytes > JOINT_CALLS.sendSizeBytesMax)
+        checkBodySize(bodySizeBytes, this.#options.settings.get('body-size-bytes-max'));
+    }
   }
 
   /** Messages of lite topics are stored in the home of their topic. */
@@ -339,10 +349,19 @@ export class SendMessage {
   }
 
   #delayedOf(send: PendingSend, fresh: readonly Attempt[], queueId: number): DelayedSends {
-    const { delays: limits, state, storeHost, time, transactions } = this.#options;
+    const { delays: limits, state, time, transactions } = this.#options;
+    const [{ topic }, storeHost] = [send, this.#parts.storeAddress];
     const chosenQueueId = send.queueId === undefined ? null : queueId;
     const nowMs = time.nowMs();
-    return delayedOf(fresh, { state, nowMs, limits, transactions, storeHost, chosenQueueId });
+    return delayedOf(fresh, {
+      state,
+      nowMs,
+      limits,
+      transactions,
+      topic,
+      storeHost,
+      chosenQueueId,
+    });
   }
 
   /** The messages of one send have the same message group and priority. */

@@ -90,7 +90,7 @@ function needsSpread({ request }: PendingSend): boolean {
 
 export function fixedQueueOfSend(layout: TopicLayout, send: PendingSend): number {
   const { queueId } = send;
-  // Avoids decoding the id of a plain draft.
+  // Avoids decoding the id of a draft.
   const messageId = queueId === undefined ? (send.attempts[0]?.messageId ?? '') : '';
   const messageGroup = messageGroupOf(send);
   return fixedQueueOf(layout, { queueId, messageGroup, messageId });
