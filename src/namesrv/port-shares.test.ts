@@ -114,11 +114,16 @@ test('answers that are never read', DEADLINE, async (t) => {
     return call;
   };
   const flood = Array.from({ length: 80 }, () => ask(flooder));
-  for (const { outcome } of flood.slice(8))
-    match(await outcome, /127.0.0.1 are at their limit of 80000 bytes/);
+  // The client interleaves its requests, so any eight may be the first.
+  const unanswered = new Set(flood);
+  while (unanswered.size > 8) {
+    const call = await Promise.race([...unanswered].map((each) => each.outcome.then(() => each)));
+    match(await call.outcome, /127.0.0.1 are at their limit of 80000 bytes/);
+    unanswered.delete(call);
+  }
   equal(await ask(session(OTHER)).outcome, 'ok');
   flooder.settings({ initialWindowSize: MIB });
-  for (const { outcome } of flood.slice(0, 8)) equal(await outcome, 'ok');
+  for (const { outcome } of unanswered) equal(await outcome, 'ok');
   while ((await ask(flooder).outcome) !== 'ok');
 });
 

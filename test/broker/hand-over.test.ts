@@ -25,7 +25,7 @@ test('who begins to pull behind a message that the group has left is sent back t
   broker.close();
 });
 
-test('what was given back, and is nowhere else any more, becomes a dead letter', async () => {
+test('what was given back, and is nowhere else any more, is delivered itself', async () => {
   const { broker, clock, receive, send, serve } = await openBroker();
   await send({ messageId: 'other' });
   const copy = outgoing({ messageId: 'gone', body: Buffer.from('5 to bob') });
@@ -34,15 +34,13 @@ test('what was given back, and is nowhere else any more, becomes a dead letter',
   await serve({ kind: 'sendBack', group: GROUP, copy, ...place, ...policy }, 'sentBack');
   await clock.advanceSettling(DELAY_MS);
   deepEqual(
-    (await receive()).map(({ messageId }) => messageId),
-    ['other'],
+    (await receive()).map(({ attempt, messageId }) => [messageId, attempt]),
+    [
+      ['other', 1],
+      ['gone', 4],
+    ],
   );
-  await clock.advanceSettling(DELAY_MS);
   const asked = { kind: 'deadLetterList', group: GROUP, countMax: 16 } as const;
-  const { letters } = await serve({ ...asked, from: QueueOffset(0) }, 'deadLetters');
-  deepEqual(
-    letters.map(({ death, messageId, topic }) => [messageId, topic, death?.attempts]),
-    [['gone', TOPIC, 3]],
-  );
+  deepEqual((await serve({ ...asked, from: QueueOffset(0) }, 'deadLetters')).letters, []);
   broker.close();
 });

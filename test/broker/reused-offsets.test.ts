@@ -190,7 +190,9 @@ test('a send-back from the lost part does not copy the new message at its offset
   equal(await giveUp('lost'), CODE.invalidParameter);
   equal(replica.state.topic(`%DLQ%${GROUP}`), null);
   const offsetId = `0A00000100002A9F${offset.toString(16).toUpperCase().padStart(16, '0')}`;
-  for (const id of ['new', offsetId, '']) equal(await giveUp(id), CODE.success);
+  // These name no message, and the group has not pulled the queue (own-copies.test.ts).
+  for (const id of [offsetId, '']) equal(await giveUp(id), CODE.invalidParameter);
+  for (const id of ['new', 'new']) equal(await giveUp(id), CODE.success);
   equal(replica.state.queueRange(`%DLQ%${GROUP}`, 0).next, 1);
 });
 

@@ -89,7 +89,11 @@ export function hasReturnedSince(
 ): boolean {
   const own = copies.filter((copy) => copy.role === 'original' && copy.bornMs === bornMs);
   const awayAt = own.findIndex(
-    (copy) => copy.isHeld && copy.passedBy === brokerGroup && !hasEvent(copy, 'siteLoss'),
+    // `site reconcile` holds it anew if the other one had lost it.
+    (copy) =>
+      copy.isHeld &&
+      (copy.passedBy === brokerGroup || (copy.isOutbound && copy.brokerGroup !== brokerGroup)) &&
+      !hasEvent(copy, 'siteLoss'),
   );
   const isBack = (copy: Copy) => copy.brokerGroup === brokerGroup && copy.storedMs >= fromMs;
   return awayAt >= 0 && own.slice(awayAt + 1).some(isBack);
