@@ -81,11 +81,13 @@ export function isRecallUndone({ copies }: Send): boolean {
 /**
  * The broker group has passed the held try on, and got it back after that time. The other one has survived and takes it
  * no second time, so the earlier hold no longer stands for the message.
+ * @param isUnseen the record in question was not committed, so the witness lacks it
  */
 export function hasReturnedSince(
   { copies }: Send,
   { bornMs, brokerGroup }: Pick<Copy, 'bornMs' | 'brokerGroup'>,
   fromMs: number,
+  isUnseen = false,
 ): boolean {
   const own = copies.filter((copy) => copy.role === 'original' && copy.bornMs === bornMs);
   const awayAt = own.findIndex(
@@ -96,7 +98,7 @@ export function hasReturnedSince(
       !hasEvent(copy, 'siteLoss'),
   );
   const isBack = (copy: Copy) => copy.brokerGroup === brokerGroup && copy.storedMs >= fromMs;
-  return awayAt >= 0 && own.slice(awayAt + 1).some(isBack);
+  return awayAt >= 0 && (isUnseen || own.slice(awayAt + 1).some(isBack));
 }
 
 /** Also those that were undone. */

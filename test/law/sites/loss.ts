@@ -218,7 +218,8 @@ function trueItemsOf(
     if (retryAddresseeOf(message) !== null) return false;
     const itsTry = { brokerGroup: name, bornMs: message.bornTimestampMs };
     const isKept =
-      keptTries.has(tryOf(message)) && !(send && hasReturnedSince(send, itsTry, fromMs));
+      keptTries.has(tryOf(message)) &&
+      !(send && hasReturnedSince(send, itsTry, fromMs, !item.isCommitted));
     const excuse =
       isKept && send !== null ? excuseOfLostRepeat(ledger, send, itsTry, fromMs) : null;
     if (ledger.judges('a listed message was lost', excuse) && (send === null || isKept)) {
