@@ -33,8 +33,15 @@ export function judgeFixedQueues(ledger: Ledger): void {
           each.topic === fixing.topic &&
           each.fromMs >= fixing.untilMs,
       ) ?? {};
+    // So may a queue that the conversion has left behind.
+    const isStray = (send: Send, copy: Copy) =>
+      copy.queueOffset >= JUMP && isLeftByConversion(ledger, send, copy);
     const copies = sends
-      .flatMap((send) => [...queuedCopiesOf(send), ...addressedCopiesOf(send)])
+      .flatMap((send) =>
+        [...queuedCopiesOf(send), ...addressedCopiesOf(send)].filter(
+          (copy) => !isStray(send, copy),
+        ),
+      )
       .filter(({ storedMs }) => storedMs >= fixing.fromMs && storedMs <= deletedMs);
     for (const [queueId, seen] of queues) {
       const own = copies.filter((copy) => copy.queueId === queueId);
@@ -44,6 +51,11 @@ export function judgeFixedQueues(ledger: Ledger): void {
       ledger.violate('offsetGap', what, null, null);
     }
   }
+}
+
+function isLeftByConversion(ledger: Ledger, send: Send, copy: Copy): boolean {
+  const leaving = ledger.leavingOf(send, copy);
+  return leaving?.kind === 'leftBehind' && leaving.topic !== null;
 }
 
 /** @param seen the offsets that clients know; between them the logs must have a copy at each offset */
