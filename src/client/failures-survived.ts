@@ -1,11 +1,24 @@
 /** How many nodes a group may lose now. */
-import type { MembersReport } from '../protocol/admin/admin-report.ts';
+import type { SiteKind } from '../protocol/requests/sites.ts';
+
+/** The part of a `MembersReport` that decides who can commit. */
+export interface Quorums {
+  readonly voters: readonly string[];
+  readonly outgoing: readonly string[];
+  readonly commitsInTwo?: SiteKind | undefined;
+  readonly members: readonly {
+    readonly nodeId: string;
+    readonly isLive: boolean | null;
+    readonly zone?: string | null | undefined;
+    readonly region?: string | undefined;
+  }[];
+}
 
 /**
  * The margin of the weakest deciding set; negative if it cannot commit. null: the answering node does not know which
  * members are live.
  */
-export function failuresSurvived(report: MembersReport): number | null {
+export function failuresSurvived(report: Quorums): number | null {
   const { members } = report;
   if (members.some(({ isLive }) => isLive === null)) return null;
   const isLive = (id: string): boolean =>
@@ -24,7 +37,7 @@ export function failuresSurvived(report: MembersReport): number | null {
   return Math.min(...margins, ...outsideLargest);
 }
 
-export function decidingSets({ voters, outgoing }: MembersReport): readonly (readonly string[])[] {
+export function decidingSets({ voters, outgoing }: Quorums): readonly (readonly string[])[] {
   return [voters, ...(outgoing.length > 0 ? [outgoing] : [])];
 }
 

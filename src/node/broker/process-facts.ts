@@ -1,5 +1,6 @@
 /** What the process measures about itself for its health report. */
 import { readFileSync } from 'node:fs';
+import { cpus, totalmem } from 'node:os';
 import { SECOND_MS } from '../../base/durations.ts';
 import { KIB } from '../../base/sizes.ts';
 import type { RunningReplica } from '../../replica/replica-options.ts';
@@ -10,6 +11,12 @@ export function processFacts(replica: Pick<RunningReplica, 'metrics'>) {
     loopDelayMsP99: replica.metrics().tickDelays.quantileMs(0.99),
     swapUsedBytes: swapUsedBytes(),
   };
+}
+
+/** undefined if the system does not list its cores. */
+export function machineSize() {
+  const coreCount = cpus().length;
+  return coreCount === 0 ? undefined : { coreCount, memoryBytes: totalmem() };
 }
 
 /** Swap used by this process; null if the system does not report it. */

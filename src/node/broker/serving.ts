@@ -31,7 +31,7 @@ import { openEndpoints } from './open-endpoints.ts';
 import { storeHostOf } from './ports/advertised.ts';
 import { serveHttpPort } from './ports/http-port.ts';
 import { listenForPeers, peerServices } from './ports/peer-port.ts';
-import { processFacts } from './process-facts.ts';
+import { machineSize, processFacts } from './process-facts.ts';
 import type { StartStage } from './start-stage.ts';
 import type { DiskCare } from './storage/disk-health.ts';
 import { startIntegrity } from './storage/integrity.ts';
@@ -132,6 +132,7 @@ async function openNode(options: BrokerOptions, tools: ServingTools, late: LateP
   const { diskRoom, derived } = await care.watchRoom(options);
   const disk = new NodeDisk();
   const integrity = startIntegrity({ options, replica, clock, logger, disk, derived });
+  const size = machineSize();
   const machine: MachinePorts = {
     diskRoom,
     integrity: {
@@ -140,6 +141,7 @@ async function openNode(options: BrokerOptions, tools: ServingTools, late: LateP
         ...integrity.report(),
         certificate: tls.certificate(),
         tasks: stage.tasks.reports(),
+        machine: size,
       }),
     },
     facts: () => ({ ...processFacts(replica), departure: late.departure() }),

@@ -50,6 +50,14 @@ const room = {
   freeBytes: field(3, u64),
   /** The level is `full` when fewer bytes than this are free. */
   reserveBytes: field(4, u64),
+  /** Equal for the nodes of one machine that share the file system. Absent from older versions. */
+  device: field(5, optional(text)),
+};
+
+/** The whole machine, whatever share of it this process may use. */
+const machine = {
+  coreCount: field(1, u64),
+  memoryBytes: field(2, u64),
 };
 
 const disk = {
@@ -187,6 +195,8 @@ const node = {
   repair: field(81, optional(message(repair))),
   /** Only a leader whose cluster has an archive reports this. */
   archive: field(82, optional(message(archiveLag))),
+  /** Absent from older versions. */
+  machine: field(90, optional(message(machine))),
 };
 
 /** Answered without a leader, never forwarded. */

@@ -3,6 +3,7 @@
  * the audit trail of the group, so a new leader knows them too.
  */
 
+import { machineOf } from '../../../../base/machine.ts';
 import type { LeaderStanding } from '../../../../protocol/requests/machines.ts';
 import { isStandby } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
@@ -76,9 +77,4 @@ function isTransfer({ action }: Pick<AuditEvent, 'action'>): boolean {
 function holdMsAfter(event: Pick<AuditEvent, 'action' | 'actor'>): number {
   if (event.actor === OWN_ACTOR) return isTransfer(event) ? SPREADING.heldMs : 0;
   return isTransfer(event) ? SPREADING.heldAfterTransferMs : SPREADING.heldMs;
-}
-
-/** Nodes share a machine if their raft addresses have the same host. */
-function machineOf(raftAddress: string): string {
-  return raftAddress.slice(0, raftAddress.lastIndexOf(':')).toLowerCase();
 }

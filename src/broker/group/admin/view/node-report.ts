@@ -35,6 +35,7 @@ export interface IntegrityReport {
   readonly nameConflict?: NameConflict | undefined;
   readonly location?: Location;
   readonly tasks?: readonly TaskReport[];
+  readonly machine?: NodeReport['machine'];
 }
 
 const UNKNOWN_INTEGRITY: IntegrityReport = {
@@ -59,7 +60,7 @@ export function nodeReport(
   standby: StandbyReport | null = null,
 ): NodeReport {
   const { scrub, repair, checkpoints, certificate = null, tasks = [] } = integrity;
-  const { exposure, security, nameConflict } = integrity;
+  const { exposure, security, nameConflict, machine } = integrity;
   const { peers, firstIndex, keptBytes, install, ...own } = replica.status();
   const paused = pausesOf(replica, replica.status());
   const sites = sitesReportOf(replica.status(), integrity.location ?? {});
@@ -108,5 +109,6 @@ export function nodeReport(
     ...(sites !== null && { sites }),
     ...(standby !== null && { standby }),
     ...(tasks.length > 0 && { tasks }),
+    ...(machine !== undefined && { machine }),
   };
 }
