@@ -4,10 +4,12 @@
  */
 
 import type { Command } from 'commander';
+import { hostOf } from '../../config/broker-settings.ts';
+import { BROKERS_PER_MACHINE_MAX } from '../../protocol/broker-ports.ts';
 import { parseGroupId } from '../invocation/broker-group-name.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
-import type { Invocation } from '../invocation/invocation.ts';
+import { type Invocation, parseCount } from '../invocation/invocation.ts';
 import { siteNameOf } from '../invocation/site-name.ts';
 import { parseAddresses } from '../invocation/target.ts';
 import type { Verb } from '../invocation/verb.ts';
@@ -21,6 +23,7 @@ import {
   type Member,
   SEGMENT_SIZE_BYTES,
 } from '../production/broker-config.ts';
+import { countedGroups, countMaxOf } from '../production/counted-groups.ts';
 
 const VOTER_COUNT_MAX = 9;
 const FILE_MODE = 0o644;
@@ -29,6 +32,7 @@ interface InitOptions {
   readonly voters: string;
   readonly clusterId: string;
   readonly groupId: string;
+  readonly groups?: number;
   readonly regions?: string;
   readonly zones?: string;
   readonly namesrv?: string;
@@ -48,12 +52,12 @@ export const initVerb: Verb = {
   help: `Every founder lists all of them. Later members are not founders: add them with
 mq-raft member add.
 
---production writes a folder for each machine instead, with certificates, the
+--production writes a folder for each broker instead, with certificates, the
 cluster key and systemd units. Access is enforced and TLS is required.
 
 Examples:
   mq-raft init --production --cluster-id payments --namesrv mq1:9876,mq2:9876 \\
-    --voters n1=mq1:10912,n2=mq2:10912,n3=mq3:10912
+    --voters n1=mq1:10912,n2=mq2:10912,n3=mq3:10912 --groups 4
   mq-raft init --voters n1=10.0.0.1:10912,n2=10.0.0.2:10912,n3=10.0.0.3:10912 \\
     --cluster-id payments --namesrv 10.0.0.1:9876,10.0.0.2:9876`,
   build: (command, run) =>
@@ -61,11 +65,16 @@ Examples:
       .requiredOption('--voters <list>', 'the founders: n1=host:port,n2=host:port,...')
       .requiredOption('--cluster-id <id>', 'name of the cluster')
       .option('--broker-group, --group-id <id>', 'name of the broker group', FIRST_GROUP_ID)
+      .option(
+        '--groups <count>',
+        'this many broker groups on the same machines (default: 1)',
+        parseCount('--groups', 1, BROKERS_PER_MACHINE_MAX),
+      )
       .option('--regions <list>', 'the region of each founder: n1=east,n2=east,...')
       .option('--zones <list>', 'the zone of each founder: n1=east-1,n2=east-2,...')
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
       .option(...ADMIN_FROM_OPTION)
-      .option('--production', 'a secure cluster: one folder for each machine')
+      .option('--production', 'a secure cluster: folders, and a line that installs each machine')
       .option(
         '--out <directory>',
         'output directory (default: ., or for --production ./CLUSTER-ID)',
@@ -83,23 +92,27 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   const { files } = environment;
   const voters = votersOf(options);
   nodeIdOf(options.clusterId);
-  parseGroupId(options.groupId);
   const namesrv = options.namesrv === undefined ? [] : parseAddresses('--namesrv', options.namesrv);
   const adminFrom = adminSourcesOf(options.adminFrom);
-  const { clusterId, groupId, dataDir, out } = options;
+  const { clusterId, dataDir, out } = options;
   const regions = sitesOf('--regions', options.regions, voters);
   const zones = sitesOf('--zones', options.zones, voters);
-  const brokers = voters.map((voter) => ({
+  const located = voters.map((voter) => ({
     ...voter,
     region: regions.get(voter.nodeId),
     zone: zones.get(voter.nodeId),
-    clusterId,
-    groupId,
-    dataDir,
-    namesrv,
-    keepsUnconsumed: options.production === true,
-    origin: { members: voters, segmentSizeBytes: SEGMENT_SIZE_BYTES },
   }));
+  const brokers = groupsOf(options, located).flatMap(({ name: groupId, nodes }) =>
+    nodes.map((node) => ({
+      ...node,
+      clusterId,
+      groupId,
+      dataDir,
+      namesrv,
+      keepsUnconsumed: options.production === true,
+      origin: { members: nodes, segmentSizeBytes: SEGMENT_SIZE_BYTES },
+    })),
+  );
   const isDryRun = options.dryRun === true;
   if (options.production === true) {
     if (adminFrom.length > 0) {
@@ -114,7 +127,7 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
     });
   }
   const pathOf = (nodeId: string): string => `${out ?? '.'}/${nodeId}.yaml`;
-  const planned = voters.map(({ nodeId }) => ({ nodeId, path: pathOf(nodeId) }));
+  const planned = brokers.map(({ nodeId }) => ({ nodeId, path: pathOf(nodeId) }));
   const taken = planned.filter(({ path }) => files.read(path) !== null).map(({ path }) => path);
   if (taken.length > 0 && options.overwrite !== true) {
     throw new CliError({
@@ -135,6 +148,28 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   note(adminSourcesNote(adminFrom));
   note(`When all run:  mq-raft status --endpoints ${voters[0]?.raftAddress}`);
   return CLI_EXIT.ok;
+}
+
+function groupsOf<Node extends Member>(
+  { groupId, groups: count = 1, namesrv }: InitOptions,
+  nodes: readonly Node[],
+) {
+  const first = { name: groupId, nodes };
+  if (count > countMaxOf(first))
+    throw usageError(`--groups: there are ports for only ${countMaxOf(first)} broker groups`);
+  if (count > 1 && namesrv === undefined)
+    throw usageError('--groups needs --namesrv', 'broker groups find each other there');
+  if (count > 1 && new Set(nodes.map(({ raftAddress }) => hostOf(raftAddress))).size < nodes.length)
+    throw usageError(
+      '--groups needs a machine for each voter',
+      'to try things on one, use `mq-raft dev --groups`',
+    );
+  const groups = countedGroups(first, count);
+  for (const group of groups) {
+    parseGroupId(group.name);
+    for (const { nodeId } of group.nodes) nodeIdOf(nodeId);
+  }
+  return groups;
 }
 
 function votersOf({ voters: text, allowEven }: InitOptions): readonly Member[] {

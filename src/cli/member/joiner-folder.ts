@@ -2,6 +2,7 @@
 
 import { clusterNameOf } from '../../base/cluster-name.ts';
 import type { JoinTicket } from '../../protocol/admin/admin.ts';
+import { slotOf } from '../../protocol/broker-ports.ts';
 import { askGroup } from '../change/admin-question.ts';
 import { readContexts } from '../invocation/contexts.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -37,8 +38,10 @@ export async function joinerFolder(
       expiresAtMs: ticket.expiresAtMs,
     };
     const host = machineHostOf(ticket.raftAddress);
-    // A reinstalled machine needs its name server again.
-    const beside = namesrv.filter((address) => machineHostOf(address) === host).slice(0, 1);
+    // A reinstalled machine needs its name server again, which comes with its first broker.
+    const beside = namesrv
+      .filter((address) => machineHostOf(address) === host && slotOf(ticket.raftAddress) === 1)
+      .slice(0, 1);
     const [machine] = machinesOf(
       [{ ...ticket, settings: ticket.settings ?? [], dataDir, namesrv, origin, removedIds }],
       beside,

@@ -11,6 +11,7 @@ import { FIRST_GROUP_ID } from './broker-config.ts';
 import { type Machine, type MachineBroker, machinesOf } from './machines.ts';
 import {
   ADMINISTRATOR,
+  installLines,
   installText,
   ProductionDirectory,
   type WrittenMachine,
@@ -95,20 +96,22 @@ export function bootstrapped(invocation: Invocation, bootstrap: Bootstrap): CliE
     ? group.machines.map((machine) => directory.describe(machine))
     : writeGroup(directory, group);
   const context = group.clusterId;
+  const first = brokers.filter(({ groupId }) => groupId === brokers[0]?.groupId);
   // Addresses the nodes directly: they may not have registered yet.
   const addAdministrator = [
     `mq-raft user add ${ADMINISTRATOR} --super --timeout 2m`,
-    `--endpoints ${shellWord(brokers.map(({ raftAddress }) => raftAddress).join(','))}`,
+    `--endpoints ${shellWord(first.map(({ raftAddress }) => raftAddress).join(','))}`,
     `--ca ${shellWord(directory.authority.trustPath)} --credentials ${shellWord(directory.keyPath)}`,
   ].join(' ');
   if (output === 'json') {
-    print(jsonLine({ kind: 'init', isDryRun, files, machines, context, addAdministrator }));
+    const lines = installLines(machines);
+    print(jsonLine({ kind: 'init', isDryRun, files, machines, lines, context, addAdministrator }));
     return CLI_EXIT.ok;
   }
   print(machines.map((machine) => machineLine(machine, isDryRun)).join(''));
   if (isDryRun) return CLI_EXIT.ok;
   print(
-    `\nInstall each folder on its machine, which starts the servers:\n${installText(machines)}`,
+    `\nRun these lines. Each installs and starts the servers of one machine:\n${installText(machines)}`,
   );
   const inContext = `--context ${shellWord(context)}`;
   if (isAdded) {

@@ -1,6 +1,7 @@
 /** The commented configuration file of a broker that starts for the first time. */
 
 import { hostOf, portOf } from '../../config/broker-settings.ts';
+import { portsOfSlot, slotOf } from '../../protocol/broker-ports.ts';
 import type { SettingRow } from '../../protocol/requests/settings.ts';
 import type { Location } from '../../protocol/requests/sites.ts';
 
@@ -35,6 +36,11 @@ export function brokerConfigText(broker: NewBroker, path: string, accessText: st
   const { nodeId, raftAddress, clusterId, groupId, dataDir, namesrv, origin, region, zone } =
     broker;
   const anyHost = anyHostFor(raftAddress);
+  const slot = slotOf(raftAddress);
+  const ports = portsOfSlot(slot);
+  const remoting = `
+# For RocketMQ 4 clients.
+remoting: ${scalar(`${anyHost}:${ports.remoting}`)}`;
   return `# mq-raft-broker --config ${path}
 # Every key: mq-raft config explain KEY. Check: mq-raft config validate ${path}
 
@@ -53,9 +59,9 @@ ${region === undefined ? '# region: eu' : `region: "${region}"`}
 ${zone === undefined ? '# zone: eu-1a' : `zone: "${zone}"`}
 
 # Listen addresses for RocketMQ 5 clients, for peers and administration, for monitoring.
-grpc: ${scalar(`${anyHost}:8081`)}
+grpc: ${scalar(`${anyHost}:${ports.grpc}`)}
 raft: ${scalar(`${anyHost}:${portOf(raftAddress)}`)}
-http: ${scalar(`${anyHost}:9910`)}
+http: ${scalar(`${anyHost}:${ports.http}`)}${slot === 1 ? '' : remoting}
 
 ${advertisedText(broker)}
 
@@ -119,16 +125,17 @@ members:${members.join('')}`;
 }
 
 function advertisedText({ origin, raftAddress }: NewBroker): string {
+  const { grpc, http } = portsOfSlot(slotOf(raftAddress));
   if ('members' in origin) {
     return `# Advertised addresses, if they differ from this node's address in members:
-# advertise-grpc: mq.example.com:8081
+# advertise-grpc: mq.example.com:${grpc}
 # advertise-raft: ${raftAddress}
-# advertise-http: mq.example.com:9910`;
+# advertise-http: mq.example.com:${http}`;
   }
   return `# Where others reach this node.
-advertise-grpc: ${scalar(`${hostOf(raftAddress)}:8081`)}
+advertise-grpc: ${scalar(`${hostOf(raftAddress)}:${grpc}`)}
 advertise-raft: ${scalar(raftAddress)}
-advertise-http: ${scalar(`${hostOf(raftAddress)}:9910`)}`;
+advertise-http: ${scalar(`${hostOf(raftAddress)}:${http}`)}`;
 }
 
 function segmentText(sizeBytes: number): string {

@@ -1,11 +1,20 @@
-/** What one machine of a production cluster gets: its configuration files, units, and the script that installs them. */
+/** What a machine of a production cluster gets for one broker, a name server or both: configuration files, units, and the script that installs them. */
 import { ACCESS_KEY_FILE } from '../../config/access-settings.ts';
 import { portOf } from '../../config/broker-settings.ts';
+import { slotOf } from '../../protocol/broker-ports.ts';
 import { parseHost } from '../cert/cluster-authority.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { anyHostFor, brokerConfigText, type NewBroker, scalar } from './broker-config.ts';
-import { brokerUnit, CONFIG_DIRECTORY, nameServerUnit } from './units.ts';
+import {
+  BROKERS_TARGET,
+  BROKERS_TARGET_UNIT,
+  brokerUnit,
+  CONFIG_DIRECTORY,
+  nameServerUnit,
+  namesOfSlot,
+} from './units.ts';
 
+/** One folder. A machine with several brokers gets several. */
 export interface Machine {
   /** The name of the machine's broker, or else of its name server. */
   readonly name: string;
@@ -21,24 +30,39 @@ export interface MachineBroker extends NewBroker {
   readonly removedIds?: readonly string[];
 }
 
-/** One machine for each host. @throws CliError (usage) if a host is to run two servers of a kind */
+/**
+ * One for each broker. A name server goes with the first broker of its host, if there is one.
+ * @throws CliError (usage) if a host is to run two name servers, two nodes of a broker group, or brokers with the same ports
+ */
 export function machinesOf(
   brokers: readonly MachineBroker[],
   nameServers: readonly string[],
 ): readonly Machine[] {
   const hosts = [...brokers.map((each) => each.raftAddress), ...nameServers].map(machineHostOf);
-  return [...new Set(hosts)].map((host) => {
-    const [broker = null, second] = brokers.filter((b) => machineHostOf(b.raftAddress) === host);
+  return [...new Set(hosts)].flatMap((host): Machine[] => {
+    const own = brokers.filter(({ raftAddress }) => machineHostOf(raftAddress) === host);
     const [address, another] = nameServers.filter((each) => machineHostOf(each) === host);
-    if (second !== undefined || another !== undefined) {
+    const isTwice = (of: (broker: MachineBroker) => unknown) =>
+      new Set(own.map(of)).size < own.length;
+    const twice =
+      (another !== undefined && 'name servers') ||
+      (isTwice(({ groupId }) => groupId) && 'nodes of a broker group') ||
+      (isTwice(({ raftAddress }) => slotOf(raftAddress)) && 'brokers with the same ports');
+    if (twice) {
       throw usageError(
-        `${host} is listed for two ${second === undefined ? 'name servers' : 'brokers'}`,
+        `${host} is listed for two ${twice}`,
         'give each its own machine; to try things on one, use `mq-raft dev`',
       );
     }
     const name = `ns-${host.replace(/[^\w.-]/g, '-')}`;
     const nameServer = address === undefined ? null : { name, address };
-    return { name: broker?.nodeId ?? name, host, broker, nameServer };
+    if (own.length === 0) return [{ name, host, broker: null, nameServer }];
+    return own.map((broker, at) => ({
+      name: broker.nodeId,
+      host,
+      broker,
+      nameServer: at === 0 ? nameServer : null,
+    }));
   });
 }
 
@@ -55,7 +79,8 @@ export function machineFiles(machine: Machine): Readonly<Record<string, string>>
   return {
     ...(broker !== null && {
       'broker.yaml': brokerText(broker),
-      'mq-raft-broker.service': brokerUnit(broker.dataDir),
+      [`${namesOf(broker).unit}.service`]: brokerUnit(broker.dataDir, slotOf(broker.raftAddress)),
+      [BROKERS_TARGET]: BROKERS_TARGET_UNIT,
     }),
     ...(nameServer !== null && {
       'namesrv.yaml': nameServerText(nameServer.name, nameServer.address),
@@ -65,13 +90,17 @@ export function machineFiles(machine: Machine): Readonly<Record<string, string>>
   };
 }
 
+function namesOf({ raftAddress }: NewBroker) {
+  return namesOfSlot(slotOf(raftAddress));
+}
+
 function brokerText(broker: NewBroker): string {
   const access = `# Every request needs an identity and a permission (docs/access.md).
 access-mode: enforce
 # The broker group requires this file's access and TLS modes of every node.
 require-security: true
 ${securityText(broker.nodeId)}`;
-  return brokerConfigText(broker, `${CONFIG_DIRECTORY}/broker.yaml`, access);
+  return brokerConfigText(broker, `${CONFIG_DIRECTORY}/${namesOf(broker).config}`, access);
 }
 
 function nameServerText(name: string, address: string): string {
@@ -97,11 +126,11 @@ tls-ca: ${CONFIG_DIRECTORY}/ca.crt`;
 function installScript({ host, broker, nameServer }: Machine): string {
   const units = [
     ...(nameServer === null ? [] : ['mq-raft-namesrv']),
-    ...(broker === null ? [] : ['mq-raft-broker']),
+    ...(broker === null ? [] : [namesOf(broker).unit, BROKERS_TARGET]),
   ];
   const guards = [
     ...(nameServer === null ? [] : ['same namesrv.yaml listen']),
-    ...(broker === null ? [] : [nodeIdGuard(broker), 'same broker.yaml cluster-id']),
+    ...(broker === null ? [] : [nodeIdGuard(broker), sameBroker(broker, 'cluster-id')]),
   ];
   return `#!/bin/sh
 # Installs this folder and starts its servers. Run it as root on ${host}.
@@ -111,10 +140,10 @@ etc=${CONFIG_DIRECTORY}
 
 refuse() { echo "install.sh: $1" >&2; exit 1; }
 same() {
-  [ ! -e "$etc/$1" ] || [ "$(grep "^$2:" "$etc/$1")" = "$(grep "^$2:" "$1")" ] ||
+  [ ! -e "$etc/$1" ] || [ "$(grep "^$2:" "$etc/$1")" = "$(grep "^$2:" "\${3:-$1}")" ] ||
     refuse "$etc/$1 has another $2. If that server is no longer needed, stop it and remove the file."
 }
-command -v ${units[0]} >/dev/null || refuse 'mq-raft is not installed for all users (docs/install.md).'
+command -v mq-raft-${broker === null ? 'namesrv' : 'broker'} >/dev/null || refuse 'mq-raft is not installed for all users (docs/install.md).'
 ${guards.join('\n')}
 [ ! -e $etc/access.key ] || cmp -s access.key $etc/access.key ||
   refuse "$etc/access.key is the key of another cluster. If that is no longer needed, move it away."
@@ -124,27 +153,50 @@ for pem in *.pem; do
 done
 
 id mq-raft >/dev/null 2>&1 || useradd --system --user-group mq-raft
-${broker?.removedIds?.length ? STOP_REMOVED : ''}${broker === null ? '' : dataLines(broker)}install -d $etc
-install -m 600 -o mq-raft -g mq-raft access.key ./*.pem ./*.yaml $etc
+install -d $etc
+${broker === null ? '' : brokerLines(broker)}install -m 600 -o mq-raft -g mq-raft access.key ./*.pem${nameServer === null ? '' : ' namesrv.yaml'} $etc
 install -m 644 ca.crt $etc
-install -m 644 ./*.service /etc/systemd/system
+install -m 644 ${units.map((unit) => (unit === BROKERS_TARGET ? unit : `${unit}.service`)).join(' ')} /etc/systemd/system
 systemctl daemon-reload
 systemctl enable --now ${units.join(' ')}
 `;
 }
 
-/** The removed broker may still run, or have used up the unit's restarts. Its data directory is left alone. */
-const STOP_REMOVED = `if $replaces; then
-  systemctl stop mq-raft-broker
-  ! systemctl is-failed --quiet mq-raft-broker || systemctl reset-failed mq-raft-broker
+function brokerLines(broker: MachineBroker): string {
+  const { unit, config } = namesOf(broker);
+  // The removed broker may still run, or have used up the unit's restarts. Its data directory is left alone.
+  const stopRemoved = `if $replaces; then
+  systemctl stop ${unit}
+  ! systemctl is-failed --quiet ${unit} || systemctl reset-failed ${unit}
+fi
+`;
+  return [
+    broker.removedIds?.length ? stopRemoved : '',
+    dataLines(broker),
+    `install -m 600 -o mq-raft -g mq-raft broker.yaml $etc/${config}\n`,
+    slotOf(broker.raftAddress) === 1 ? '' : ADOPT_FIRST,
+  ].join('');
+}
+
+const ADOPT_FIRST = `# Up to 0.5.0, the unit of a machine's first broker did not belong to the target.
+first=/etc/systemd/system/mq-raft-broker.service
+if [ -e $first ] && ! grep -q ${BROKERS_TARGET} $first; then
+  install -d $first.d /etc/systemd/system/${BROKERS_TARGET}.wants
+  printf '[Unit]\\nPartOf=${BROKERS_TARGET}\\n' > $first.d/target.conf
+  ln -sf $first /etc/systemd/system/${BROKERS_TARGET}.wants
 fi
 `;
 
-function nodeIdGuard({ removedIds = [] }: MachineBroker): string {
-  const guard = 'same broker.yaml node-id';
+function sameBroker(broker: MachineBroker, key: string): string {
+  return `same ${namesOf(broker).config} ${key} broker.yaml`;
+}
+
+function nodeIdGuard(broker: MachineBroker): string {
+  const { removedIds = [] } = broker;
+  const guard = sameBroker(broker, 'node-id');
   if (removedIds.length === 0) return guard;
-  return `if grep -qsxE 'node-id: (${removedIds.join('|')})' $etc/broker.yaml; then
-  replaces=true; same broker.yaml group-id
+  return `if grep -qsxE 'node-id: (${removedIds.join('|')})' $etc/${namesOf(broker).config}; then
+  replaces=true; ${sameBroker(broker, 'group-id')}
 else
   replaces=false; ${guard}
 fi`;

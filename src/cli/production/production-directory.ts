@@ -3,7 +3,7 @@
  * machine. Only the authority and the key are state; a folder may be deleted once it is installed.
  */
 import { randomBytes } from 'node:crypto';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import type { CertificateIdentity } from '../../io/certificate-identity.ts';
 import { ipOf } from '../../protocol/security/address-range.ts';
 import {
@@ -158,13 +158,11 @@ export class ProductionDirectory {
   describe(machine: Machine): WrittenMachine {
     const { name, host, broker, nameServer } = machine;
     const [path, there] = [this.folderOf(machine), `mq-raft-${name}`];
-    const remote = host.includes(':') ? `[${host}]` : host;
-    // scp takes a relative path with a colon for a remote one.
-    const scp = (from: string, to: string): string =>
-      `scp -rp ${shellWord(/^-|:/.test(from) ? resolve(from) : from)} ${shellWord(`${remote}:${to}`)}`;
     const steps = [
-      scp(path, ''),
-      ...(broker?.restoredAt === undefined ? [] : [scp(broker.restoredAt, `${there}/data`)]),
+      scp([path], host, ''),
+      ...(broker?.restoredAt === undefined
+        ? []
+        : [scp([broker.restoredAt], host, `${there}/data`)]),
       `ssh ${host} 'sudo sh ${there}/install.sh && rm -r ${there}'`,
     ];
     return {
@@ -195,6 +193,27 @@ export class ProductionDirectory {
   }
 }
 
+function scp(paths: readonly string[], host: string, to: string): string {
+  // scp takes a relative path with a colon for a remote one.
+  const from = paths.map((path) => shellWord(/^-|:/.test(path) ? resolve(path) : path));
+  return `scp -rp ${from.join(' ')} ${shellWord(`${host.includes(':') ? `[${host}]` : host}:${to}`)}`;
+}
+
+/** One line for each host, which installs all of its folders. Of restored brokers, a host may have only one. */
+export function installLines(machines: readonly WrittenMachine[]): readonly string[] {
+  return [...new Set(machines.map(({ host }) => host))].map((host) => {
+    const own = machines.filter((each) => each.host === host);
+    const [only] = own;
+    if (own.length === 1 && only !== undefined) return only.install;
+    const paths = own.map(({ path }) => path);
+    const names = paths.map((path) => basename(path).replace(/^mq-raft-/, ''));
+    const each = 'sudo sh mq-raft-$n/install.sh && rm -r mq-raft-$n || exit';
+    return `${scp(paths, host, '')} && ssh ${host} 'for n in ${names.join(' ')}; do ${each}; done'`;
+  });
+}
+
 export function installText(machines: readonly WrittenMachine[]): string {
-  return machines.map(({ install }) => `  ${install}\n`).join('');
+  return installLines(machines)
+    .map((line) => `  ${line}\n`)
+    .join('');
 }

@@ -13,7 +13,13 @@ import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
 import { settle } from '../../config/resolve-settings.ts';
 import { archiveCommand } from './archiver-machine.ts';
 import { protectionOfBackup, securityFlags } from './security-flags.ts';
-import { archiverUnit, brokerUnit, nameServerUnit, STATE_DIRECTORY } from './units.ts';
+import {
+  archiverUnit,
+  BROKERS_TARGET_UNIT,
+  brokerUnit,
+  nameServerUnit,
+  STATE_DIRECTORY,
+} from './units.ts';
 
 const VOTERS = 'n1=10.0.0.1:10912,n2=mq2.example:10912,n3=[fd00::3]:10912';
 const INIT = ['init', '--production', '--cluster-id', 'pay', '--out', '/pay', '--voters', VOTERS];
@@ -60,6 +66,7 @@ function brokerIn(group: MemoryGroup, folder: string) {
 test('deploy/systemd has the units that the machine folders start from', () => {
   equal(readFileSync('deploy/systemd/mq-raft-broker.service', 'utf8'), brokerUnit(STATE_DIRECTORY));
   equal(readFileSync('deploy/systemd/mq-raft-namesrv.service', 'utf8'), nameServerUnit(false));
+  equal(readFileSync('deploy/systemd/mq-raft-brokers.target', 'utf8'), BROKERS_TARGET_UNIT);
   const archiver = archiverUnit('s3://records/payments', ['10.0.0.1:9876', '10.0.0.2:9876']);
   equal(readFileSync('deploy/systemd/mq-raft-archive.service', 'utf8'), archiver);
 });
@@ -82,6 +89,32 @@ test('init --production writes a secure folder for each machine, and a context',
   ok(!stdout.text.includes(files.get('/pay/access.key')?.trim() ?? ''));
   const { contexts } = JSON.parse(files.get('/home/alice/.config/mq-raft/contexts.json') ?? '');
   equal(contexts.pay.credentials, '/pay/ca/issued/admin.pem');
+});
+
+test('init --groups gives the brokers of a machine their own ports and units, and one line', async () => {
+  const group = new MemoryGroup();
+  equal(await group.run(...INIT, ...NAMESRV, '--groups', '3'), 0, group.terminal.stderr.text);
+  const { files, stdout } = group.terminal;
+  const { grpc, http, raft, remoting, dir, members } = brokerIn(group, '/pay/mq-raft-n3-c');
+  deepEqual(
+    [grpc, raft, http, remoting, dir, members[0]?.raftAddress],
+    [
+      '[::]:14303',
+      '[::]:14103',
+      '[::]:14203',
+      '[::]:14430',
+      '/var/lib/mq-raft/n3-c',
+      '10.0.0.1:14103',
+    ],
+  );
+  match(files.get('/pay/mq-raft-n3-c/mq-raft-broker-3.service') ?? '', /\/broker-3\.yaml\n/);
+  deepEqual(stdout.text.match(/(?<=&& ssh )\S+( 'for n in [^;]*)?/g), [
+    "10.0.0.1 'for n in n1 n1-b n1-c",
+    "mq2.example 'for n in n2 n2-b n2-c",
+    "fd00::3 'for n in n3 n3-b n3-c",
+    '10.0.0.9',
+  ]);
+  doesNotMatch(stdout.text, /--endpoints .*14102/);
 });
 
 test('a second init keeps the key and the authority, and replaces nothing unasked', async () => {
@@ -115,7 +148,7 @@ test('a further group needs its own name, and gets no folder for name servers th
 for (const [what, args, exit] of [
   ['a dry run', [...NAMESRV, '--dry-run'], 0],
   ['no name server', [], 2],
-  ['two brokers on a machine', [...NAMESRV, '--voters', 'a=h:1,b=h:2,c=i:1'], 2],
+  ['two voters on a machine', [...NAMESRV, '--voters', 'a=h:1,b=h:2,c=i:1'], 2],
   ['a host that nobody can reach', [...NAMESRV, '--voters', 'a=0.0.0.0:1'], 2],
   ['a host with shell syntax', [...NAMESRV, '--voters', 'a=$(id):1'], 2],
   ['a host like an option', [...NAMESRV, '--voters', 'a=-v:1'], 2],

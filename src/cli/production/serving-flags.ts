@@ -3,12 +3,9 @@
  * register nowhere.
  */
 import { hostOf, portOf } from '../../config/broker-settings.ts';
+import { portsOfSlot, slotOf } from '../../protocol/broker-ports.ts';
 import { shellWord } from '../invocation/command-words.ts';
 import { anyHostFor } from './broker-config.ts';
-
-/** Defaults of a broker. */
-const GRPC_PORT = 8081;
-const HTTP_PORT = 9910;
 
 export const ADD_NAME_SERVERS =
   'Add --namesrv with the addresses of your name servers: without it clients do not find the node.';
@@ -38,15 +35,19 @@ export function servingFlags(
     ? (/^(127[.\d]+|\[::1\])/.exec(raftAddress)?.[0] ?? '127.0.0.1')
     : anyHostFor(raftAddress);
   const [host, raftPort] = [hostOf(raftAddress), Number(portOf(raftAddress))];
+  const slot = slotOf(raftAddress);
+  const ports = portsOfSlot(slot);
   const chosen = (port: number, distance: number): number => {
+    if (slot > 1) return port;
     if (place !== null) return port + place;
     // The default ports are taken, and port 0 would be advertised as 0.
     return isTrial ? raftPort + distance : port;
   };
-  const [grpc, http] = [chosen(GRPC_PORT, 1), chosen(HTTP_PORT, 2)];
+  const [grpc, http] = [chosen(ports.grpc, 1), chosen(ports.http, 2)];
+  const remoting = slot > 1 ? ` --remoting ${at(address, ports.remoting)}` : '';
   const reachable = nameServers.filter((each) => isTrial || !isLoopback(each));
   return {
-    listen: `--grpc ${at(address, grpc)} --http ${at(address, http)}`,
+    listen: `--grpc ${at(address, grpc)} --http ${at(address, http)}${remoting}`,
     advertise: isTrial
       ? null
       : `--advertise-grpc ${at(host, grpc)} --advertise-http ${at(host, http)}`,

@@ -4,10 +4,25 @@ export const CONFIG_DIRECTORY = '/etc/mq-raft';
 /** What `StateDirectory=mq-raft` makes writable. */
 export const STATE_DIRECTORY = '/var/lib/mq-raft';
 
-export function brokerUnit(dataDir: string): string {
+export const BROKERS_TARGET = 'mq-raft-brokers.target';
+export const BROKERS_TARGET_UNIT = `[Unit]
+Description=All mq-raft brokers of this machine
+
+[Install]
+WantedBy=multi-user.target
+`;
+
+/** The names of a broker's unit and of its file in {@link CONFIG_DIRECTORY}. */
+export function namesOfSlot(slot: number): { readonly unit: string; readonly config: string } {
+  const name = slot === 1 ? 'broker' : `broker-${slot}`;
+  return { unit: `mq-raft-${name}`, config: `${name}.yaml` };
+}
+
+export function brokerUnit(dataDir: string, slot = 1): string {
   const writable = dataDir === STATE_DIRECTORY ? '' : `ReadWritePaths=${dataDir}\n`;
   return `[Unit]
-Description=mq-raft broker
+Description=mq-raft broker${slot === 1 ? '' : ` ${slot}`}
+PartOf=${BROKERS_TARGET}
 Wants=network-online.target
 After=network-online.target
 # Without its disk, the broker would find an empty directory.
@@ -19,7 +34,7 @@ StartLimitBurst=30
 User=mq-raft
 Group=mq-raft
 StateDirectory=mq-raft
-${writable}ExecStart=/usr/bin/env mq-raft-broker --config ${CONFIG_DIRECTORY}/broker.yaml
+${writable}ExecStart=/usr/bin/env mq-raft-broker --config ${CONFIG_DIRECTORY}/${namesOfSlot(slot).config}
 Restart=on-failure
 RestartSec=2
 # These need an operator. 76 is not listed: a damaged log is repaired at the next start.
@@ -33,7 +48,7 @@ ProtectHome=yes
 ProtectSystem=strict
 
 [Install]
-WantedBy=multi-user.target
+WantedBy=multi-user.target ${BROKERS_TARGET}
 `;
 }
 

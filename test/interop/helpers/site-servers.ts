@@ -12,20 +12,23 @@ export const SERVICE_UID = 987;
 const SYSTEMCTL = `
 verb=$1; shift
 [ "$verb" != is-failed ] || exit 1
+# A target stands for the enabled units that are part of it.
+case $1 in *.target) set -- $(cd /etc/systemd/system; for each in $(grep -l "^PartOf=$1" *.service); do
+  [ ! -e "/var/lib/\${each%.*}.pid" ] || echo "\${each%.*}"; done);; esac
 for unit; do
-  [ "$unit" != --now ] || continue
+  case $unit in --now|*.target) continue;; esac
   pid=$(cat "/var/lib/$unit.pid" 2>/dev/null || true)
   case $verb in
     restart) kill "$pid";;
     kill) kill -9 "$pid";;
-    stop) flock -n "/var/lib/$unit.lock" true || kill "$pid";;
+    stop|disable) flock -n "/var/lib/$unit.lock" true || kill "$pid";;
     enable) [ -z "$pid" ] || continue;;
     *) exit 64;;
   esac
   # Its end, seen by the lock that it holds: nobody here collects a dead process.
   flock "/var/lib/$unit.lock" true
   [ "$verb" != kill ] || continue
-  [ "$verb" != stop ] || { rm -f "/var/lib/$unit.pid"; continue; }
+  case $verb in stop|disable) rm -f "/var/lib/$unit.pid"; continue;; esac
   start=$(sed -n 's/^ExecStart=//p' "/etc/systemd/system/$unit.service")
   cd /
   setsid flock --no-fork "/var/lib/$unit.lock" $start >> "/var/lib/$unit.log" 2>&1 < /dev/null &
@@ -50,7 +53,8 @@ export function makeServers(site: Site, hosts: readonly string[]): void {
     ssh: `host=$1; shift; cd "${root}/$host/home"
 exec nsenter "--net=/run/netns/$host" unshare --mount sh -ec \\
   'mount --bind ../etc /etc; mount --bind ../var-lib /var/lib; exec sh -c "$0"' "$*"`,
-    scp: `[ "$1" = -rp ]; cp -rp "$2" "${root}/\${3%%:*}/home/\${3#*:}"`,
+    scp: `[ "$1" = -rp ]; shift; for to; do :; done
+for from; do [ "$from" = "$to" ] || cp -rp "$from" "${root}/\${to%%:*}/home/\${to#*:}"; done`,
     sudo: 'exec "$@"',
     useradd: `echo "$3:x:${SERVICE_UID}:${SERVICE_UID}::/:/bin/false" >> /etc/passwd
 echo "$3:x:${SERVICE_UID}:" >> /etc/group`,

@@ -98,7 +98,7 @@ test('all mistakes are reported together, each with its line', () => {
     [
       '6: zone e3 is in east too; zones in different regions need different names',
       '12: h9 is not listed under machines',
-      '12: h1:10912 is used in line 12 too',
+      '12: h1:10912 is used in line 12 too; a broker of another group can use h1:14102',
       '13: standby is not a key of broker-a; did you mean standbys?',
       '15: retention-hours must be a number of hours, for example 168',
       '16: retension-bytes is not a setting of the cluster; did you mean retention-bytes?',
@@ -269,4 +269,58 @@ test('the plan for a new broker group includes recording the regions of the name
     stepsOf(`${FILE}  broker-b:\n    voters: { b1: h4 }\n`, unrecorded).join(),
     /set name-servers .*later/,
   );
+});
+
+const counted = (count: number | string, text = FILE) => `${text}    count: ${count}\n`;
+
+test('a count derives broker groups, and a higher one changes none of them', () => {
+  const { groups } = read(counted(64));
+  const textOf = (at: number) =>
+    `${groups[at]?.name} ${groups[at]?.nodes.map((n) => `${n.nodeId}=${n.raftAddress}/${n.zone}`)}`;
+  deepEqual([0, 1, 26].map(textOf), [
+    'broker-a n1=h1:10912/e1,n2=h2:10912/e2,n3=h3:10912/e3',
+    'broker-b n1-b=h1:14102/e1,n2-b=h2:14102/e2,n3-b=h3:14102/e3',
+    'broker-za n1-za=h1:14127/e1,n2-za=h2:14127/e2,n3-za=h3:14127/e3',
+  ]);
+  const names = groups.map(({ name }) => name);
+  deepEqual(names.toSorted(), names);
+  deepEqual(read(counted(4)).groups, groups.slice(0, 4));
+  deepEqual(read(counted(1)), read(FILE));
+  equal(read(counted(2, FILE.replace('broker-a', 'pay'))).groups[1]?.name, 'pay-b');
+});
+
+test('a count that is no number, or derives what the file uses, is refused', () => {
+  for (const count of ['0', '65', '2.5', 'four', '[4]'])
+    match(problemsOf(counted(count)).join(), /^13: count must be a number .* from 1 to 64/);
+  const other = (name: string, address: string) => `  ${name}:\n    voters: { x: "${address}" }\n`;
+  deepEqual(problemsOf(counted(3) + other('broker-c', 'h4')), [
+    '14: broker-c is one of the broker groups that line 13 counts',
+  ]);
+  deepEqual(problemsOf(counted(3, FILE + other('other-a', 'h1:14105')) + other('last', 'h1')), [
+    '17: h1:10912 is used in line 12 too; a broker of another group can use h1:14102',
+  ]);
+  deepEqual(
+    problemsOf(counted(3, FILE.replace('  broker-a', `${other('x', 'h2:14103')}  broker-a`))),
+    ['15: count needs h2:14103, which line 12 uses too'],
+  );
+  match(problemsOf(`${FILE}  count: 4\n`).join(), /^13: count belongs under the first/);
+  equal(read(FILE.replace('broker-a', 'count')).groups[0]?.name, 'count');
+});
+
+test('an export counts the broker groups that fit, and lists the others', () => {
+  const text = `${counted(3)}  broker-d:\n    voters: { n1-d: "h1:14104", n2-d: "h2:14104", x: "h4:14104" }\n`;
+  const seen = running(text);
+  const exported = clusterFileText(describe(seen.groups, []));
+  match(exported, /broker-a:\n +count: 3\n(.*\n){4} {2}broker-d:\n +voters/);
+  deepEqual(stepsOf(exported, seen, true), []);
+});
+
+test('one edit replaces a machine in all counted broker groups', () => {
+  const seen = running(counted(2));
+  deepEqual(stepsOf(counted(2).replace('n3: h3', 'n4: h4'), seen, true), [
+    'member add n4 --addr h4:10912 --region east --zone e3',
+    'member replace n3 n4 --planned (later)',
+    'member add n4-b --addr h4:14102 --region east --zone e3 --broker-group broker-b',
+    'member replace n3-b n4-b --planned --broker-group broker-b (later)',
+  ]);
 });

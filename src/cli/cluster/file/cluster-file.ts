@@ -29,6 +29,7 @@ export interface ClusterFile {
   readonly cluster: string;
   readonly dataDir: string;
   readonly nameServers: readonly NameServerPlace[];
+  /** Includes those that a `count` derives. */
   readonly groups: readonly FileGroup[];
   /** The machine that writes the archive of the setting `archive`. */
   readonly archiver?: { readonly host: string; readonly url: string } | undefined;

@@ -27,6 +27,10 @@ export class Part {
     return this.#value !== undefined;
   }
 
+  get isText(): boolean {
+    return typeof this.#value === 'string';
+  }
+
   fail(what: string): undefined {
     this.#problems.push({ line: this.line, what: printable(what) });
     return undefined;

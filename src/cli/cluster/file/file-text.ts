@@ -6,6 +6,7 @@ import {
   locationOf,
   type PolicyChange,
 } from '../../../protocol/requests/sites.ts';
+import { countedGroups, countMaxOf } from '../../production/counted-groups.ts';
 import { STATE_DIRECTORY } from '../../production/units.ts';
 import {
   type ClusterFile,
@@ -30,7 +31,7 @@ export function clusterFileText(file: Omit<ClusterFile, 'dataDir'>, dataDirLine 
       'name-servers': file.nameServers.map(({ address }) =>
         shortAddress(address, NAME_SERVER_PORT),
       ),
-      'broker-groups': new Map(file.groups.map((group) => [group.name, groupValue(group)])),
+      'broker-groups': groupsValue(file.groups),
       ...(file.settings.length > 0 && {
         settings: new Map(file.settings.map(({ key, value }) => [key, value])),
       }),
@@ -66,6 +67,32 @@ function machinesOf({ groups, nameServers }: Pick<ClusterFile, 'groups' | 'nameS
   for (const { address, region } of nameServers)
     put(address, locationOf({ region }), (known) => region === '' || known.region === region);
   return machines;
+}
+
+/** A group that a `count` of an earlier one derives gets no entry. */
+function groupsValue(groups: readonly FileGroup[]): ReadonlyMap<string, object> {
+  const left = new Map(groups.map((group) => [group.name, group]));
+  const entries = new Map<string, object>();
+  for (const first of left.values()) {
+    let count = 0;
+    for (const derived of countedGroups(first, countMaxOf(first))) {
+      const group = left.get(derived.name);
+      if (group === undefined || !isSameGroup(group, derived)) break;
+      left.delete(group.name);
+      count++;
+    }
+    entries.set(first.name, { ...(count > 1 && { count: String(count) }), ...groupValue(first) });
+  }
+  return entries;
+}
+
+function isSameGroup(one: FileGroup, other: FileGroup): boolean {
+  const textOf = ({ nodes, sites }: FileGroup) =>
+    JSON.stringify([
+      nodes.map((at) => [at.nodeId, at.raftAddress, at.isStandby, at.region, at.zone]).sort(),
+      sitesValue(sites),
+    ]);
+  return textOf(one) === textOf(other);
 }
 
 function groupValue({ nodes, sites }: FileGroup): object {

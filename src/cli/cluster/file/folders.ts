@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import type { LineProblem } from '../../../config/yaml-file.ts';
+import { BROKERS_PER_MACHINE_MAX, portsOfSlot, slotOf } from '../../../protocol/broker-ports.ts';
 import { declarationOf } from '../../../protocol/cluster-settings.ts';
 import { parsedJson } from '../../invocation/dev-record.ts';
 import type { CliEnvironment } from '../../invocation/environment.ts';
@@ -74,12 +75,19 @@ export class Folders {
       const host = machineHostOf(raftAddress);
       const others = all.filter((each) => each !== node);
       const twin = others.find((each) => each.nodeId === nodeId);
-      const neighbour = others.find((each) => machineHostOf(each.raftAddress) === host);
+      const beside = others.filter((each) => machineHostOf(each.raftAddress) === host);
+      const peers = this.#file.groups.find(({ nodes }) => nodes.includes(node))?.nodes ?? [];
+      const peer = beside.find((each) => peers.includes(each));
+      const rival = beside.find((each) => slotOf(each.raftAddress) === slotOf(raftAddress));
       const problems = [
         nodeId === ADMINISTRATOR && `${nodeId} is the name of the administrator`,
         twin &&
           `${nodeId} is in line ${twin.line} too; certificates name the nodes, so each needs its own id`,
-        neighbour && `${host} runs ${neighbour.nodeId} too; give each broker its own machine`,
+        peer &&
+          `${host} runs ${peer.nodeId} too; each node of a broker group needs its own machine`,
+        !peer &&
+          rival &&
+          `${host} runs ${rival.nodeId} too; a machine's further brokers need ports from ${portsOfSlot(2).raft} to ${portsOfSlot(BROKERS_PER_MACHINE_MAX).raft}`,
         !twin &&
           nodeId !== ADMINISTRATOR &&
           !this.directory.mayServe(nodeId, host) &&

@@ -1,12 +1,17 @@
 /** What `cluster apply` prints. */
 import type { LineProblem } from '../../../config/yaml-file.ts';
+import { portsOfSlot, slotOf } from '../../../protocol/broker-ports.ts';
 import { CliError } from '../../invocation/cli-error.ts';
 import { shellWord } from '../../invocation/command-words.ts';
 import type { CliExit } from '../../invocation/exit-codes.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 import { jsonLine } from '../../output/json.ts';
 import { type Paint, plural, printable } from '../../output/text.ts';
-import { installText, type WrittenMachine } from '../../production/production-directory.ts';
+import {
+  installLines,
+  installText,
+  type WrittenMachine,
+} from '../../production/production-directory.ts';
 import { type ClusterFile, hostPartOf } from './cluster-file.ts';
 import type { Founding } from './folders.ts';
 import type { Step } from './member-steps.ts';
@@ -78,8 +83,9 @@ function outageLines(outages: readonly Outage[]): readonly string[] {
 export function foundedText({ cluster, groups }: ClusterFile, founding: Founding): string {
   if (!founding.isNew)
     return `To use ${founding.groups.join(', ')} for an existing topic, run \`mq-raft topic create TOPIC\` again, or \`mq-raft topic move\`.`;
-  const host = hostPartOf(groups[0]?.nodes[0]?.raftAddress ?? '');
-  return `Save the secret of admin: it is shown once, and signs you in at https://${host}:9910\nFor further commands, run: mq-raft context use ${cluster}`;
+  const address = groups[0]?.nodes[0]?.raftAddress ?? '';
+  const page = `https://${hostPartOf(address)}:${portsOfSlot(slotOf(address)).http}`;
+  return `Save the secret of admin: it is shown once, and signs you in at ${page}\nFor further commands, run: mq-raft context use ${cluster}`;
 }
 
 export function printInstall(
@@ -93,7 +99,7 @@ export function printInstall(
   );
   print(
     output === 'json'
-      ? jsonLine({ kind: 'install', machines })
+      ? jsonLine({ kind: 'install', machines, lines: installLines(machines) })
       : `\n${head}\n${installText(machines)}\n`,
   );
 }

@@ -5,6 +5,7 @@ import { PORT_MAX } from '../../../base/port.ts';
 import { parseNumber } from '../../../base/quantities.ts';
 import { settingValueOf } from '../../../config/cluster-settings.ts';
 import { type LineProblem, parseYaml } from '../../../config/yaml-file.ts';
+import { portsOfSlot, slotOf } from '../../../protocol/broker-ports.ts';
 import { declarationOf, SETTING_KEYS, valueProblem } from '../../../protocol/cluster-settings.ts';
 import { NAME_SERVER_COUNT_MAX } from '../../../protocol/name-server-list.ts';
 import {
@@ -16,6 +17,7 @@ import {
 } from '../../../protocol/requests/sites.ts';
 import { ipOf } from '../../../protocol/security/address-range.ts';
 import { isDataDir } from '../../production/bootstrap.ts';
+import { countedGroups, countMaxOf } from '../../production/counted-groups.ts';
 import { STATE_DIRECTORY } from '../../production/units.ts';
 import {
   type ClusterFile,
@@ -66,8 +68,8 @@ function fileOf(top: Part): ClusterFile {
   const sites = sitesOf(parts.sites);
   const taken = new Map<string, number>();
   const groups = parts['broker-groups']
-    .entries('broker-a: { voters: ... }')
-    .map((part) => groupOf(part, machines, sites, taken));
+    .entries('broker-a: { count: 4, voters: ... }')
+    .flatMap((part) => groupsOf(part, machines, sites, taken));
   if (groups.length === 0) parts['broker-groups'].fail('broker-groups must name at least one');
   const dataDir = optional(parts['data-dir'], DATA_DIR_RULE, (at) =>
     isDataDir(at) ? at : undefined,
@@ -142,7 +144,7 @@ function machinesOf(part: Part): Machines {
   return new Map(all);
 }
 
-/** @param taken the lines of the addresses that are used already */
+/** @param taken the lines of the addresses, and names of broker groups, that are used already */
 function placeOf(part: Part, port: number, machines: Machines, taken: Map<string, number>) {
   const split = part.as('a machine, as host or host:port', splitAddress);
   if (split === undefined) return undefined;
@@ -151,9 +153,19 @@ function placeOf(part: Part, port: number, machines: Machines, taken: Map<string
   // If the file lists machines, an unlisted one is probably a typing error.
   if (location === undefined && machines.size > 0)
     part.fail(`${hostPartOf(address)} is not listed under machines`);
-  if (taken.has(address)) part.fail(`${address} is used in line ${taken.get(address)} too`);
+  if (taken.has(address))
+    part.fail(
+      `${address} is used in line ${taken.get(address)} too${port === RAFT_PORT ? `; a broker of another group can use ${freeAddress(address, taken)}` : ''}`,
+    );
   taken.set(address, part.line);
   return { address, location };
+}
+
+function freeAddress(address: string, taken: ReadonlyMap<string, number>): string {
+  for (let slot = slotOf(address) + 1; ; slot++) {
+    const next = `${hostPartOf(address)}:${portsOfSlot(slot).raft}`;
+    if (!taken.has(next)) return next;
+  }
 }
 
 function nameServersOf(part: Part, machines: Machines, taken: Map<string, number>) {
@@ -167,16 +179,18 @@ function nameServersOf(part: Part, machines: Machines, taken: Map<string, number
     .map(({ address, location }) => ({ address, region: location?.region ?? '' }));
 }
 
-function groupOf(
+function groupsOf(
   part: Part,
   machines: Machines,
   sites: PolicyChange,
   taken: Map<string, number>,
-): FileGroup {
+): readonly FileGroup[] {
   const { name, line } = part;
+  if (name === 'count' && part.isText)
+    return part.fail('count belongs under the first broker group, beside its voters') ?? [];
   if (!BROKER_GROUP_NAME.test(name))
     part.fail(`the name of a broker group must be ${BROKER_GROUP_NAME_RULE}`);
-  const fields = part.fields(['voters', 'standbys', 'sites']);
+  const fields = part.fields(['voters', 'count', 'standbys', 'sites']);
   const voters = fields.voters.entries('n1: 10.0.0.1');
   const nodesOf = (parts: readonly Part[], isStandby: boolean) =>
     parts.flatMap((node): FileNode | [] => {
@@ -204,7 +218,29 @@ function groupOf(
     ...nodesOf(voters, false),
     ...nodesOf(fields.standbys.entries('s1: 10.1.0.1'), true),
   ];
-  return { name, line, nodes, sites: { ...sites, ...sitesOf(fields.sites) } };
+  const first = { name, line, nodes, sites: { ...sites, ...sitesOf(fields.sites) } };
+  if (!taken.has(name)) taken.set(name, line);
+  else part.fail(`${name} is one of the broker groups that line ${taken.get(name)} counts`);
+  return [first, ...furtherGroups(fields.count, first, taken)];
+}
+
+/** Reports only the first mistake, because the groups after it would repeat it. */
+function furtherGroups(part: Part, first: FileGroup, taken: Map<string, number>) {
+  const countMax = countMaxOf(first);
+  const count = optional(part, `a number of broker groups from 1 to ${countMax}`, (text) =>
+    /^[1-9]\d*$/.test(text) && Number(text) <= countMax ? Number(text) : undefined,
+  );
+  const groups = countedGroups(first, count ?? 1).slice(1);
+  for (const { name, nodes } of groups) {
+    if (!BROKER_GROUP_NAME.test(name) || nodes.some(({ nodeId }) => !wordOf(nodeId)))
+      return part.fail(`count gives ${name} a name or node id of more than 64 characters`) ?? [];
+    for (const key of [name, ...nodes.map(({ raftAddress }) => raftAddress)]) {
+      if (taken.has(key))
+        return part.fail(`count needs ${key}, which line ${taken.get(key)} uses too`) ?? [];
+      taken.set(key, part.line);
+    }
+  }
+  return groups;
 }
 
 function sitesOf(part: Part): PolicyChange {

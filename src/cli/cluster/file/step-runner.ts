@@ -1,6 +1,7 @@
 /** Carries out a cluster file: looks at what runs, does the next step that can be done, and looks again. */
 
 import { delay } from '../../../io/pause.ts';
+import { slotOf } from '../../../protocol/broker-ports.ts';
 import { errorReportOf, isTransient } from '../../invocation/cli-error.ts';
 import { CLI_EXIT } from '../../invocation/exit-codes.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
@@ -151,6 +152,8 @@ export class StepRunner {
     const adding = drift.steps.filter(({ adds, awaits }) => adds !== undefined && awaits === null);
     const joining = drift.joining.map(({ group, node }) => addStep(group, node, null));
     const machines: WrittenMachine[] = [];
+    /** The hosts whose name server is in the folder of a new node. */
+    const served: string[] = [];
     let exit: number | null = null;
     for (const step of [...adding, ...joining]) {
       if (step.adds === undefined || !isNews(step.adds.raftAddress)) continue;
@@ -159,7 +162,10 @@ export class StepRunner {
       else if (!waiting) exit = await this.#try([...wordsOf(step), '-o', 'json'], () => {});
       if (this.#setback !== null) this.#announced.delete(step.adds.raftAddress);
       if (this.#setback !== null || (exit ?? CLI_EXIT.ok) !== CLI_EXIT.ok) break;
-      machines.push(...[waiting ?? folders?.waiting(step.adds) ?? []].flat());
+      const folder = waiting ?? folders?.waiting(step.adds);
+      if (!folder) continue;
+      machines.push(folder);
+      if (slotOf(step.adds.raftAddress) === 1) served.push(folder.host);
     }
     const groups = drift.absent.filter(
       ({ name }) => this.#founding.groups.includes(name) && isNews(name),
@@ -167,7 +173,7 @@ export class StepRunner {
     // After a failed addition it is not known which name servers come with a broker.
     const alone = (this.#setback === null ? drift.newNameServers : [])
       .filter(isNews)
-      .filter((address) => machines.every(({ host }) => host !== machineHostOf(address)));
+      .filter((address) => !served.includes(machineHostOf(address)));
     const all = drift.nameServers.map(({ address }) => address);
     if (folders !== null)
       machines.unshift(...folders.write(groups, this.#founding.isNew, all, alone));

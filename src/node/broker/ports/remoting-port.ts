@@ -6,11 +6,11 @@ import {
   startRemotingEndpoint,
 } from '../../../broker/front/classic/endpoint.ts';
 import { portOf } from '../../../config/broker-settings.ts';
-import { REMOTING_PORT } from '../../../config/remoting-settings.ts';
+import { isRemotingPortOfSlot } from '../../../protocol/broker-ports.ts';
 import type { BrokerOptions } from '../broker-options.ts';
 
 /** Clients with `vipChannelEnabled`, and the dashboard, connect to the advertised port minus two. */
-const SECOND_PORT = REMOTING_PORT - 2;
+const SECOND_PORT_DISTANCE = 2;
 
 type ClassicOptions = Omit<RemotingEndpointOptions, 'listenAddress' | 'secondPort'>;
 
@@ -21,7 +21,8 @@ export async function openRemotingPort(
 ): Promise<RemotingEndpoint | null> {
   if (remoting === null) return null;
   const { listen: listenAddress, isAsked } = remoting;
-  const secondPort = portOf(listenAddress) === REMOTING_PORT ? SECOND_PORT : null;
+  const port = portOf(listenAddress);
+  const secondPort = isRemotingPortOfSlot(port) ? port - SECOND_PORT_DISTANCE : null;
   try {
     return await startRemotingEndpoint({ ...tools, listenAddress, secondPort });
   } catch (error) {
