@@ -80,6 +80,7 @@ export async function openStage(options: StageOptions): Promise<Stage> {
       troubleMs.set('brokers', ledger.nowMs());
       ledger.tell(null, `${leader} leads`);
     },
+    fallsSilent: (who) => ledger.fallsSilent(who),
     onLeaderlessPull: (pull) => ledger.leaderlessPulls.push(pull),
     onReplicaViolation: (sentence) => ledger.violate('replica', sentence, null, null),
   });

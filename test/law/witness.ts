@@ -263,8 +263,15 @@ export class Witness {
     const { subscriptions } = this.#ledger;
     const atMs = this.#ledger.nowMs();
     if (command.kind === 'subscriptionPut') {
-      const { group, topic } = command;
-      subscriptions.push({ brokerGroup, group, topic, fromMs: atMs, untilMs: Infinity });
+      const { group, isBroadcasting, topic } = command;
+      subscriptions.push({
+        brokerGroup,
+        group,
+        topic,
+        isBroadcasting,
+        fromMs: atMs,
+        untilMs: Infinity,
+      });
     } else if (command.kind === 'readerPut') {
       const { group, topic } = command;
       for (const each of subscriptions)

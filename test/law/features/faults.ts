@@ -1,6 +1,5 @@
 /** What goes wrong. */
 import type { BrokerGroup } from '../world/broker-group.ts';
-import { IdealGroup } from '../world/ideal-group.ts';
 import type { Feature, Stage } from './feature.ts';
 
 const HOUR_MS = 3_600_000;
@@ -23,23 +22,23 @@ export function trouble({ ledger, troubleMs }: Stage, text: string): void {
  * Tries of sends may fail while it runs.
  *
  * @param node only those that ask this node
- * @param sparesNodes no node stops or falls silent
  */
 export async function asFault<Result>(
-  { ledger }: Stage,
+  { cluster, ledger }: Stage,
   work: () => Promise<Result>,
   node?: string,
-  sparesNodes = false,
 ): Promise<Result> {
   const fault = {
     host: null,
     ...(node !== undefined && { node }),
-    sparesNodes,
     fromMs: ledger.nowMs(),
     untilMs: Infinity,
   };
   ledger.faults.push(fault);
+  // Real replicas are deposed and stalled by cutting their connections.
+  const endSilence = cluster.options.replicas === null ? null : ledger.fallsSilent({});
   const result = await work();
+  endSilence?.();
   fault.untilMs = ledger.nowMs();
   return result;
 }
@@ -48,9 +47,7 @@ async function aimAtLeader(stage: Stage, isKilled: boolean): Promise<boolean> {
   const brokers = stage.cluster.pick();
   for (let ms = 0; ms < aimMsOf(stage) && brokers.openCount === 0; ms += 2)
     await stage.timeline.sleep(2);
-  // A real leader is deposed by cutting it off.
-  const sparesNodes = !isKilled && brokers instanceof IdealGroup;
-  return asFault(stage, () => failOver(stage, brokers, isKilled), undefined, sparesNodes);
+  return asFault(stage, () => failOver(stage, brokers, isKilled));
 }
 
 /** The leader is lost before this returns its promise. */
@@ -112,7 +109,7 @@ export const FAULTS: readonly Feature[] = [
       const forMs = stage.random.pick([300, 4_000]);
       const brokers = stage.cluster.pick();
       trouble(stage, `nothing commits in ${brokers.options.name} for ${forMs} ms`);
-      await asFault(stage, () => brokers.stall(forMs), undefined, brokers instanceof IdealGroup);
+      await asFault(stage, () => brokers.stall(forMs));
       stage.troubleMs.set('brokers', stage.ledger.nowMs());
       return true;
     },
@@ -127,7 +124,7 @@ export const FAULTS: readonly Feature[] = [
       if (machines.some(({ roomLevel }) => roomLevel === 'full')) return false;
       trouble(stage, `the disks of ${brokers.options.name} are full`);
       for (const machine of machines) machine.roomLevel = 'full';
-      await asFault(stage, () => stage.meanwhile(random.pick([3_000, 15_000])), undefined, true);
+      await asFault(stage, () => stage.meanwhile(random.pick([3_000, 15_000])));
       for (const machine of machines) machine.roomLevel = 'ok';
       trouble(stage, `the disks of ${brokers.options.name} have room again`);
       return true;

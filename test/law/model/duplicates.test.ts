@@ -57,18 +57,19 @@ test('a try may be stored after another one has waited in vain, and was refused 
   deepEqual([verdictOf(1_500), verdictOf(100)], [[], ['twice']]);
 });
 
-test('with classic-repeats store, a retry is stored only after a missing answer, or a fault that silences a node', () => {
-  const verdictOf = (answer: { code?: number }, fault?: { sparesNodes: boolean }) => {
+test('with classic-repeats store, a retry is stored only after a missing answer, or the silence of the node that gave it', () => {
+  const verdictOf = (answer: { code?: number }, who?: { node?: string; brokerGroup?: string }) => {
     const { send, story } = storedIn('broker-a', 'broker-a');
     story.ledger.classicRepeats = 'store';
     const failure = { host: '10.2.0.1', brokerGroup: 'broker-a', node: 'n1', why: '' };
-    send.failures.push({ ...failure, ...answer, fromMs: 1_000, untilMs: 1_500 });
-    if (fault !== undefined) story.ledger.faults.push({ host: null, ...fault, ...ALWAYS });
+    send.failures.push({ ...failure, ...answer, fromMs: 0, untilMs: 1_500 });
+    if (who !== undefined) story.ledger.silences.push({ ...who, ...ALWAYS });
     return story.verdictOf(judgeDuplicates).join();
   };
   const error = { code: 14 };
-  deepEqual([verdictOf({}), verdictOf(error, { sparesNodes: false })], ['', '']);
-  deepEqual([verdictOf(error), verdictOf(error, { sparesNodes: true })], ['twice', 'twice']);
+  deepEqual([verdictOf({}), verdictOf(error, { node: 'n1' })], ['', '']);
+  for (const who of [undefined, { node: 'n2' }, { brokerGroup: 'broker-a' }])
+    deepEqual(verdictOf(error, who), 'twice');
 });
 
 test('tries at one broker group reach two only in a fixed topic', () => {

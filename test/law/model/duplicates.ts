@@ -1,7 +1,15 @@
 /** The retries of one send are stored once (docs/messages.md#repeated-sends). */
 import { hasEvent, keptCopiesOf, removalOf } from './copies.ts';
 import type { Excuse } from './excuses.ts';
-import { ANSWER_MS_MAX, type Copy, type Failure, type Send, SKEW_MS_MAX } from './facts.ts';
+import {
+  ANSWER_MS_MAX,
+  type Copy,
+  type Failure,
+  type Interval,
+  type Send,
+  type Silence,
+  SKEW_MS_MAX,
+} from './facts.ts';
 import { type Ledger, storedUntilMs } from './ledger.ts';
 
 /** Half of the time until the first check of a transaction. */
@@ -124,15 +132,29 @@ function isInDoubt(
   const isUnanswered = ({ code, untilMs }: Failure) =>
     code === undefined && fromMs <= untilMs && untilMs <= retriedMs;
   if (send.failures.some(isUnanswered)) return true;
-  // After an error, only a node that has stopped or is silent leaves a doubt. Another broker group is asked through its leader.
-  const isLocal = new Set([...send.asked, a.brokerGroup, b.brokerGroup]).size === 1;
-  return ledger.faults.some(
-    (fault) =>
-      fault.host === null &&
-      !(fault.sparesNodes && isLocal) &&
-      fromMs <= fault.untilMs &&
-      fault.fromMs <= Math.max(a.storedMs, b.storedMs),
-  );
+  const untilMs = Math.max(a.storedMs, b.storedMs);
+  const tookIt = send.failures.filter((each) => each.untilMs >= fromMs && each.fromMs < retriedMs);
+  const nodes = tookIt.map(({ node }) => node);
+  const way = [...new Set([...send.asked, a.brokerGroup, b.brokerGroup])];
+  return wasUnreachable(ledger, nodes, way, { fromMs, untilMs });
+}
+
+/** After an error, only the node that answered with it has the proof. Another broker group is asked through its leader. */
+function wasUnreachable(
+  { cuts, laggings, silences }: Ledger,
+  nodes: readonly (string | null)[],
+  way: readonly string[],
+  { fromMs, untilMs }: Interval,
+): boolean {
+  const isOnWay = ({ brokerGroup, node }: Silence) => {
+    if (node !== undefined) return nodes.includes(node);
+    return brokerGroup === undefined || (way.length > 1 && way.includes(brokerGroup));
+  };
+  return [
+    ...silences.filter(isOnWay),
+    ...laggings.filter(({ isCutOff, node }) => isCutOff && nodes.includes(node)),
+    ...cuts.filter(({ parts }) => way.some((a) => way.some((b) => a !== b && parts(a, b)))),
+  ].some((each) => each.fromMs <= untilMs && fromMs <= each.untilMs);
 }
 
 /** A later try has waited for the broker group of the earlier one, which was cut off from its own. */

@@ -129,10 +129,14 @@ export interface Fault extends Interval {
   readonly host: string | null;
   /** It hit this node alone, and the others can go on. */
   readonly node?: string;
-  /** Every node has gone on running and answering its peers. */
-  readonly sparesNodes?: boolean;
   /** It hit one broker group, which these topics do not need when another one is asked. */
   readonly spares?: { readonly topics: readonly string[]; readonly outside: string };
+}
+
+/** A node has ended, or a broker group had no leader. With neither name, any call between nodes may have been late. */
+export interface Silence extends Interval {
+  readonly node?: string;
+  readonly brokerGroup?: string;
 }
 
 /** A follower applied nothing. */
@@ -309,6 +313,7 @@ export interface Subscription extends Interval {
   readonly brokerGroup: string;
   readonly group: string;
   readonly topic: string;
+  readonly isBroadcasting?: boolean;
   /** When that log first recorded a member. */
   firstMemberMs?: number;
 }

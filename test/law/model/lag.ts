@@ -33,7 +33,9 @@ function judgeEmpty(
     ledger.decisions.some(
       (each) =>
         each.kind === 'groupDeletion' && each.group === reader.group && each.fromMs <= untilMs,
-    ) && knownFromMs(ledger, reader, topic, untilMs) >= fromMs;
+    ) &&
+    (knownFromMs(ledger, reader, topic, untilMs) >= fromMs ||
+      keepsOffsets(ledger, reader, topic, report));
   const excuse = lag > 0 && isForgotten && !isLast ? 'pollUntold' : null;
   if (ledger.judges('lag is 0 in the end, and for a broadcaster', excuse) && lag > 0)
     ledger.violate(
@@ -42,6 +44,19 @@ function judgeEmpty(
       null,
       reader,
     );
+}
+
+/** A broker group that has kept offsets of a broadcasting group believes only a pull of its own. */
+function keepsOffsets(ledger: Ledger, reader: Reader, topic: string, report: LagReport): boolean {
+  const standing = ledger.subscriptions.filter(
+    (each) =>
+      each.group === reader.group &&
+      each.topic === topic &&
+      each.fromMs <= report.fromMs &&
+      each.untilMs > report.fromMs,
+  );
+  const latest = new Map(standing.map((each) => [each.brokerGroup, each.isBroadcasting === true]));
+  return reader.isBroadcasting && new Set(latest.values()).size > 1;
 }
 
 function judgeWaiting(ledger: Ledger, reader: Reader, topic: string, all: readonly LagReport[]) {

@@ -22,6 +22,7 @@ import {
   type Poll,
   type Reader,
   type Send,
+  type Silence,
   SKEW_MS_MAX,
   type Start,
   type Subscription,
@@ -55,6 +56,7 @@ export class Ledger {
   /** Broker groups could not reach each other. */
   readonly cuts: (Interval & { readonly parts: (from: string, to: string) => boolean })[] = [];
   readonly laggings: Lagging[] = [];
+  readonly silences: Silence[] = [];
   readonly leaderlessPulls: LeaderlessPull[] = [];
   readonly polls: Poll[] = [];
   readonly starts: Start[] = [];
@@ -130,6 +132,15 @@ export class Ledger {
     if (node !== null) send.nodes.add(node);
     send.lastTryMs = this.nowMs();
     send.asked.push(brokerGroup);
+  }
+
+  /** @returns ends the silence */
+  fallsSilent(who: Omit<Silence, keyof Interval>): () => void {
+    const silence = { ...who, fromMs: this.nowMs(), untilMs: Infinity };
+    this.silences.push(silence);
+    return () => {
+      silence.untilMs = this.nowMs();
+    };
   }
 
   failed(send: Send, failure: Omit<Failure, 'untilMs'>): void {

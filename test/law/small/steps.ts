@@ -2,10 +2,12 @@
  * Runs the steps of a small world. A step starts together with the one before, or once the earlier ones have ended or
  * paused. An action pauses while it keeps up a condition, such as a lagging follower, and the next steps run meanwhile.
  */
+
 import { Prng } from '../../prng.ts';
 import { asFault, trouble } from '../features/faults.ts';
 import type { Feature, Stage } from '../features/feature.ts';
 import { withStream } from '../stage.ts';
+import type { Port } from '../world/waits.ts';
 import { isAction } from './actions.ts';
 import type { Hold, SmallScript, Step } from './script.ts';
 import { hasGap } from './worst-moment.ts';
@@ -14,6 +16,7 @@ import { hasGap } from './worst-moment.ts';
 const HOLD_ODDS = [1, 1, 1, 2, 2, 3];
 /** Nodes and clients ask for these all the time. */
 const IDLE_WAITS = ['readPosition', 'membersReport', 'heartbeat', 'catalogueRead', 'clientSeen'];
+const BETWEEN_NODES: readonly Port[] = ['call', 'result'];
 const IDLE_ODDS = 16;
 /** For the last step to end or pause, and again after each pause that is left. */
 const LAST_PATIENCE_MS = 6_000;
@@ -141,8 +144,10 @@ export class Steps {
       return asFault(stage, async () => {
         stage.saw(`held ${port}`);
         trouble(stage, `one ${port} is held: ${name}`);
+        const endSilence = BETWEEN_NODES.includes(port) ? stage.ledger.fallsSilent({}) : null;
         // One that springs late is held during the next step.
         await this.#pause([...this.#activities], Math.max(until, this.#nextId + 1), forMs);
+        endSilence?.();
         trouble(stage, `the ${port} goes on`);
       });
     };

@@ -5,6 +5,7 @@ import type { NetworkPorts } from '../../../src/node/broker/node-ports.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
 import type { Prng } from '../../prng.ts';
 import type { LeaderlessPull } from '../model/facts.ts';
+import type { Ledger } from '../model/ledger.ts';
 import type { BrokerNode, Plant } from './broker-node.ts';
 import type { Cluster } from './cluster.ts';
 import type { Timeline } from './timeline.ts';
@@ -25,6 +26,7 @@ export interface BrokerGroupOptions {
   readonly saw: (mark: string) => void;
   readonly onBug: (error: unknown) => void;
   readonly onElection: (leader: NodeId) => void;
+  readonly fallsSilent: Ledger['fallsSilent'];
   readonly onLeaderlessPull: (pull: LeaderlessPull) => void;
   /** A check of test/stack/ has failed. */
   readonly onReplicaViolation: (sentence: string) => void;

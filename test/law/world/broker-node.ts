@@ -84,6 +84,8 @@ export class BrokerNode<View extends NodeReplica = NodeReplica> {
 
   die(): void {
     this.#isDead = true;
+    // Its successor knows nothing of its answers, so only the moment counts.
+    this.group.options.fallsSilent({ node: this.nodeId })();
     this.#ownClock.die();
     for (const link of [...this.#links, ...this.#toPeers.values()]) link.cut();
   }

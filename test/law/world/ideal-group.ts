@@ -42,6 +42,7 @@ export class IdealGroup extends BrokerGroup {
   /** A proposal is held, and so are all after it. So many open entries are before it. */
   #held: { freeCount: number } | null = null;
   #bootCount = 0;
+  #endSilence: (() => void) | null = null;
 
   constructor(cluster: Cluster, options: BrokerGroupOptions) {
     super(cluster, options);
@@ -175,6 +176,7 @@ export class IdealGroup extends BrokerGroup {
   #loseLeader(openEntries: OpenEntries): void {
     const { leader } = this;
     this.leader = null;
+    this.#endSilence ??= this.options.fallsSilent({ brokerGroup: this.options.name });
     this.#held = null;
     leader?.view.tellLeadership();
     this.options.log.loseLeadership(null, openEntries);
@@ -186,6 +188,8 @@ export class IdealGroup extends BrokerGroup {
     const leader = this.options.random.pick(current);
     this.options.log.lead(term);
     this.leader = leader;
+    this.#endSilence?.();
+    this.#endSilence = null;
     for (const node of this.nodes.values()) node.view.tellRole();
     leader.view.tellLeadership();
     return leader;
