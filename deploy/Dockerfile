@@ -7,6 +7,7 @@ RUN mkdir /package && npm pack --pack-destination /package
 FROM node:24-bookworm-slim
 COPY --from=package /package /package
 RUN npm install --global /package/*.tgz && npm cache clean --force && rm -r /package \
+ && node "$(npm root --global)/mq-raft/deploy/warm-programs.mjs" \
  && install -d -o node -g node /data
 # The user "node", by number so that runAsNonRoot can verify it.
 USER 1000:1000

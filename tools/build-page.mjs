@@ -4,12 +4,13 @@ import { build } from 'esbuild';
 
 const target = 'dist/src/page';
 mkdirSync(target, { recursive: true });
-await build({
+const { metafile } = await build({
   entryPoints: { page: 'src/page/main.tsx', style: 'src/page/page.css' },
   entryNames: 'page',
   outdir: target,
   bundle: true,
   minify: true,
+  metafile: true,
   format: 'esm',
   target: 'es2022',
   jsx: 'automatic',
@@ -20,3 +21,8 @@ await build({
 });
 for (const name of ['index.html', 'icon.svg'])
   copyFileSync(`src/page/${name}`, `${target}/${name}`);
+
+/** For each file of the page, the paths of the files that are bundled in it. */
+export const PAGE_INPUTS = Object.fromEntries(
+  Object.entries(metafile.outputs).map(([file, { inputs }]) => [file, Object.keys(inputs)]),
+);

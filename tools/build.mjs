@@ -38,9 +38,8 @@ const programFiles = filesIn('src').filter((path) => !path.endsWith('.test.ts'))
 await compileChanged(options.programs ? programFiles : ROOTS.flatMap(filesIn));
 if (!options.modules) {
   const bundles = launchers.map((path) => path.replace('/bin/', '/bundles/'));
-  const scripts = ['build-page', 'bundle-programs'];
-  await step('programs', programFiles, [...launchers, ...bundles], scripts);
-  await step(`programs on Node.js ${process.version}`, [], [], ['warm-programs']);
+  await step('programs', programFiles, [...launchers, ...bundles], ['bundle-programs']);
+  await step(`programs on Node.js ${process.version}`, [], [], ['../deploy/warm-programs']);
 }
 
 /** A step also invalidates those whose names start with its own. */

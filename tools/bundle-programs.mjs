@@ -1,8 +1,10 @@
 // Replaces each compiled program by a launcher and a bundle of its modules and dependencies (docs/adr/0013).
-import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { build, transform } from 'esbuild';
 import { BROKER_NODE_FLAGS } from '../dist/src/node/process/broker-flags.js';
+import { writeBillOfMaterials } from './bill-of-materials.mjs';
+import { PAGE_INPUTS } from './build-page.mjs';
 
 const target = 'dist/src/bundles';
 const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
@@ -24,8 +26,9 @@ function withThreadBundles(source) {
   return source.replace(new RegExp(`new URL\\('\\./(${names})\\.js'`, 'g'), "new URL('./$1.cjs'");
 }
 
+/** @returns its path, and those of the bundled files */
 async function writeThreadBundle(thread) {
-  const { outputFiles } = await build({
+  const { metafile, outputFiles } = await build({
     ...common,
     entryPoints: [`${thread}.ts`],
     format: 'cjs',
@@ -33,9 +36,17 @@ async function writeThreadBundle(thread) {
       js: `"use strict";${GLOBALS}const moduleUrl=require("node:url").pathToFileURL(__filename).href;`,
     },
     define: { 'import.meta.url': 'moduleUrl' },
+    metafile: true,
     write: false,
   });
   writeFileSync(`dist/${thread}.cjs`, await withConstants(outputFiles[0].text));
+  return [`dist/${thread}.cjs`, inputsOf(metafile)];
+}
+
+/** A package that is imported but unused leaves no bytes. */
+function inputsOf({ outputs }) {
+  const inputs = Object.values(outputs).flatMap((output) => Object.entries(output.inputs));
+  return inputs.flatMap(([path, { bytesInOutput }]) => (bytesInOutput > 0 ? path : []));
 }
 
 /** esbuild bundles the package of a plain `require` and still runs it only when that call is reached. */
@@ -83,7 +94,7 @@ const separateAwsSdk = {
     })),
 };
 
-/** @returns the paths of the bundled files */
+/** @returns its path, and those of the bundled files */
 async function writeAwsSdk() {
   const { metafile } = await build({
     ...common,
@@ -95,10 +106,10 @@ async function writeAwsSdk() {
     metafile: true,
     outfile: join(target, AWS_SDK.bundle),
   });
-  return Object.keys(metafile.inputs);
+  return [join(target, AWS_SDK.bundle), inputsOf(metafile)];
 }
 
-/** @returns the paths of the bundled files */
+/** @returns its path, and those of the bundled files */
 async function writeBundle(name) {
   const { metafile, outputFiles } = await build({
     ...common,
@@ -126,7 +137,7 @@ async function writeBundle(name) {
     logOverride: { 'assign-to-constant': 'error' },
   });
   writeFileSync(join(target, name), toAscii(code));
-  return Object.keys(metafile.inputs);
+  return [join(target, name), inputsOf(metafile)];
 }
 
 /**
@@ -171,26 +182,15 @@ function writeLauncher(program) {
   });
 }
 
-function noticeOf(folder) {
-  const { name, version, license } = manifestOf(folder);
-  const texts = readdirSync(folder)
-    .filter((file) => /^(licen[cs]e|notice)/i.test(file))
-    .map((file) => readFileSync(join(folder, file), 'utf8').trim());
-  return [`==== ${name} ${version} (${license})`, ...texts].join('\n\n');
-}
-
 rmSync(target, { recursive: true, force: true });
 mkdirSync(target, { recursive: true });
 const programs = Object.values(bin);
-const inputs = await Promise.all([
+const bundles = await Promise.all([
   ...programs.map((program) => writeBundle(basename(program))),
+  ...THREADS.map(writeThreadBundle),
   writeAwsSdk(),
 ]);
-await Promise.all([...programs.map(writeLauncher), ...THREADS.map(writeThreadBundle)]);
+await Promise.all(programs.map(writeLauncher));
 // `npx mq-raft` in the checkout relies on this.
 for (const program of programs) chmodSync(program, 0o755);
-const packages = inputs
-  .flat()
-  .flatMap((path) => path.match(/.*node_modules\/(?:@[^/]+\/)?[^/]+/) ?? []);
-const notices = [...new Set(packages)].sort().map(noticeOf);
-writeFileSync(join(target, 'THIRD-PARTY-NOTICES.txt'), `${notices.join('\n\n')}\n`);
+writeBillOfMaterials(target, { ...PAGE_INPUTS, ...Object.fromEntries(bundles) });

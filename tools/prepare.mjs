@@ -36,9 +36,7 @@ async function makePackage() {
   // Compiled into another folder, so that servers running from `dist` lack their files only briefly.
   rmSync('dist', { recursive: true, force: true });
   renameSync('dist.new', 'dist');
-  run('tools/build-page.mjs');
   run('tools/bundle-programs.mjs');
-  run('tools/warm-programs.mjs');
 }
 
 async function compileEntryPoints() {

@@ -1,6 +1,7 @@
 /** The package as npm builds and installs it (docs/install.md), used on each supported version of Node. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
@@ -17,11 +18,12 @@ import { reservePorts } from '../helpers/port-block.ts';
 import { waitFor } from '../helpers/test-cluster.ts';
 
 const NODE_VERSIONS = ['20.19', '22', '24', '26'];
-/** Two builds, seven installations and twenty clusters. */
+/** Three builds, seven installations and twenty clusters. */
 const TIMEOUT_MS = 840_000;
 const PROGRAMS = ['mq-raft', 'broker', 'namesrv'].map((name) => `dist/src/bin/${name}.js`);
 const TYPES = ['library', 'testing'].map((name) => `dist/src/bin/${name}.d.ts`);
 const NOTICES = 'dist/src/bundles/THIRD-PARTY-NOTICES.txt';
+const BILL = 'dist/src/bundles/bom.cdx.json';
 const TEST_PATTERN = /(?<!la)test(?!ing\.)|fixture|memory-(disk|cluster|gateway)/;
 
 async function outputOf(cwd: string, program: string, ...args: readonly string[]): Promise<string> {
@@ -46,12 +48,22 @@ async function pack(repository: string): Promise<string> {
     { readonly filename: string; readonly files: readonly { readonly path: string }[] },
   ];
   const paths = files.map(({ path }) => path);
-  for (const path of [...PROGRAMS, ...TYPES, 'LICENSE', NOTICES]) ok(paths.includes(path), path);
+  for (const path of [...PROGRAMS, ...TYPES, 'LICENSE', NOTICES, BILL])
+    ok(paths.includes(path), path);
   deepEqual(
     paths.filter((path) => path.startsWith('dist') && TEST_PATTERN.test(path)),
     [],
   );
   return join(repository, filename);
+}
+
+/** @returns the path of one tarball, which has the bytes of the other */
+async function packTwice(repository: string, clone: string): Promise<string> {
+  await outputOf(repository, 'git', 'clone', '--quiet', '.', clone);
+  const tarballs = await allEnded([pack(repository), pack(clone)]);
+  const [first, second] = tarballs.map((path) => hash('sha256', readFileSync(path)));
+  equal(first, second, 'two clones give the same package');
+  return tarballs[0]!;
 }
 
 async function aProject(path: string, ...packages: readonly string[]): Promise<string> {
@@ -169,8 +181,8 @@ async function installEveryWay(folder: string): Promise<readonly Installation[]>
     }
     return { source: 'globally', project: null, bin };
   };
-  // npm builds the git URL in a clone of its own, so the two builds run side by side.
-  const packed = pack(repository);
+  // npm builds the git URL in a clone of its own, so the builds run side by side.
+  const packed = packTwice(repository, join(folder, 'another', 'clone'));
   return allEnded([
     packed.then((tarball) => inProject('from a tarball', 'tarball', tarball)),
     inProject('from a git URL', 'git', `git+file://${repository}`),

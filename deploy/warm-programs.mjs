@@ -1,5 +1,6 @@
 // Starts each program once, so that it writes its code cache for this version of Node (docs/adr/0013).
 import { execFileSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { startCluster } from '../dist/src/bin/testing.js';
 import { WRITE_CACHE_VARIABLE } from '../dist/src/node/process/code-cache.js';
 
@@ -7,7 +8,8 @@ import { WRITE_CACHE_VARIABLE } from '../dist/src/node/process/code-cache.js';
 delete process.env.NODE_OPTIONS;
 try {
   const env = { [WRITE_CACHE_VARIABLE]: '1' };
-  execFileSync(process.execPath, ['dist/src/bin/mq-raft.js', '--help'], { env });
+  const program = fileURLToPath(new URL('../dist/src/bin/mq-raft.js', import.meta.url));
+  execFileSync(process.execPath, [program, '--help'], { env });
   await (await startCluster({ nodes: 3 })).stop();
 } catch (error) {
   // A build sandbox may forbid listening on loopback.
