@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
+import { countedGroups } from '../src/cli/production/counted-groups.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../src/config/broker-settings.ts';
 import { tlsProblems } from '../src/config/common-settings.ts';
 import { NAMESRV_SETTINGS } from '../src/config/namesrv-settings.ts';
@@ -113,6 +114,26 @@ test('a further group has its own founders, and clients outside are told names t
   equal(broker['advertise-raft'], 'mq-raft-broker-b-1.mq-raft-broker-b:10912');
   equal(broker.namesrv[0], 'mq-raft-namesrv-0.mq-raft-namesrv:9876');
   equal(Object.keys(manifests).filter((name) => name.endsWith('-external')).length, 3 + 5 + 2);
+});
+
+test('groupCount names the broker groups as a cluster file does', { skip }, () => {
+  const idsOf = (values: object) => template(values).stdout.match(/(?<=_GROUP_ID, value: ")[^"]+/g);
+  for (const [groupId, groupCount] of [
+    ['broker-a', 28],
+    ['pay', 2],
+    ['east@broker-k', 3],
+  ] as const) {
+    const retiredGroups = ['broker-c'];
+    const groups = countedGroups({ name: groupId, nodes: [] }, retiredGroups).slice(0, groupCount);
+    deepEqual(
+      idsOf({ groupId, groupCount, retiredGroups }),
+      groups.map(({ name }) => name),
+    );
+  }
+  const values = { groupCount: 2, groups: [{ id: 'other' }, { id: 'broker-b', replicas: 5 }] };
+  deepEqual(idsOf(values), ['broker-a', 'broker-b', 'other']);
+  match(template(values).stdout, /serviceName: mq-raft-broker-b\n +replicas: 5/);
+  match(template({ groupCount: 2 }).stdout, /selector: \{ mq-raft-brokers: mq-raft \}/);
 });
 
 test('a production cluster keeps unconsumed messages', () => {

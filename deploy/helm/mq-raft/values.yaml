@@ -57,7 +57,12 @@ broker:
   # After the first installation, change retention and limits with `mq-raft cluster settings`.
   settings: {}
 
-# Further broker groups, each with its `id` and any of the keys of `broker`. Its pods are named NAME-ID-0 and so on.
+# Broker groups, from groupId on: broker-a, broker-b and so on. The pods of the further ones are named NAME-ID-0 and so on.
+groupCount: 1
+# Before you lower groupCount, retire the last groups, and list them here: a cluster never takes their names again.
+retiredGroups: []
+
+# Further broker groups, or counted ones that differ: each with its `id` and any of the keys of `broker`.
 groups: []
 
 namesrv:

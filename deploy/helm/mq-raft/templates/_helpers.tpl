@@ -93,3 +93,21 @@ spec:
     {{- end }}
 {{- end }}
 {{- end }}
+
+{{/* All broker groups, as JSON. The counted ones are named as in a cluster file, and take the keys of their entry in groups. */}}
+{{- define "mq-raft.groups" -}}
+{{- $letters := splitList "" "abcdefghijklmnopqrstuvwxyz" }}{{ $stem := .Values.groupId }}{{ $first := 0 }}
+{{- range $at, $letter := $letters }}
+{{- if hasSuffix (print "-" $letter) $.Values.groupId }}{{ $stem = trimSuffix (print "-" $letter) $.Values.groupId }}{{ $first = $at }}{{ end }}
+{{- end }}
+{{- $groups := list (dict "id" .Values.groupId) }}{{ $listed := .Values.groups | default list }}{{ $retired := .Values.retiredGroups | default list }}
+{{- range $at := untilStep (add1 $first | int) (add $first (len $retired) (.Values.groupCount | default 1) | int) 1 }}
+{{- $group := dict "id" (print $stem "-" (repeat (div $at 26 | int) "z") (index $letters (mod $at 26))) }}
+{{- if and (lt (len $groups) (int ($.Values.groupCount | default 1))) (not (has $group.id $retired)) }}
+{{- if not (regexMatch "^[a-z0-9][a-z0-9@-]{0,19}$" $group.id) }}{{ fail (printf "groupCount: %s cannot be part of a pod's name" $group.id) }}{{ end }}
+{{- range $listed }}{{ if eq .id $group.id }}{{ $group = . }}{{ end }}{{ end }}
+{{- $groups = append $groups $group }}{{ $listed = without $listed $group }}
+{{- end }}
+{{- end }}
+{{- concat $groups $listed | toJson }}
+{{- end }}

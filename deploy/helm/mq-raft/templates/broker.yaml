@@ -1,11 +1,11 @@
-{{- $groups := prepend (.Values.groups | default list) (dict "id" .Values.groupId) -}}
+{{- $groups := include "mq-raft.groups" . | fromJsonArray -}}
 # Clients connect here, and are told the names of the pods.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ .Values.name }}-client
 spec:
-  selector: { {{ ternary "app" "mq-raft-brokers" (empty .Values.groups) }}: {{ .Values.name }} }
+  selector: { {{ ternary "app" "mq-raft-brokers" (eq (len $groups) 1) }}: {{ .Values.name }} }
   ports: [{ name: grpc, port: 8081 }]
 {{- $seen := dict "client" true "namesrv" true "archive" true }}
 {{- range $at, $group := $groups }}
