@@ -7,6 +7,13 @@ import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { plural } from '../output/text.ts';
 import {
+  CLUSTER_QUEUE_COUNT,
+  DEFAULT_QUEUE_COUNT,
+  newTopicQueues,
+  type Queues,
+  wantsFixedOrder,
+} from './new-topic.ts';
+import {
   addSettingOptions,
   QUEUE_COUNT_MAX,
   type SettingOptions,
@@ -15,16 +22,18 @@ import {
 import { declaredText, topicJson, typesText } from './topic-output.ts';
 import { settingsOf, settingsText } from './topic-settings.ts';
 
-/** RocketMQ's default queue count for a topic that is created by hand. */
-const DEFAULT_QUEUE_COUNT = 8;
-
 const CREATE_HELP = `
 Without --type a new topic accepts every message type. An existing topic
 keeps every setting that is not given.
 
+Without --queues a new topic gets ${DEFAULT_QUEUE_COUNT} queues in each broker group, or fewer, so
+that there are about ${CLUSTER_QUEUE_COUNT} in all. With several broker groups, --type fifo makes
+them fixed, so that ordered messages use all groups.
+
 Examples:
-  mq-raft topic create orders --queues 8
-  mq-raft topic create payments --type fifo --fixed --queues 64
+  mq-raft topic create orders
+  mq-raft topic create payments --type fifo
+  mq-raft topic create trades --type fifo --fixed --queues 64
   mq-raft topic create reminders --type delay,normal`;
 
 export function addTopicCreate(topic: Command, run: Run): void {
@@ -34,7 +43,7 @@ export function addTopicCreate(topic: Command, run: Run): void {
     .argument('<name>', 'name of the topic')
     .option(
       '--queues <count>',
-      `queues: the unit of order, and how many consumers work in parallel (default for a new topic: ${DEFAULT_QUEUE_COUNT})`,
+      'queues: the unit of order, and how many consumers work in parallel',
       parseCount('--queues', 1, QUEUE_COUNT_MAX),
     )
     .option(
@@ -50,9 +59,9 @@ export function addTopicCreate(topic: Command, run: Run): void {
       run(
         command,
         async (invocation) => {
-          const queues = options.queues ?? (await presentQueueCount(invocation, name));
+          const queues = await queuesOf(invocation, name, options);
           const act = options.dryRun ? previewCreation : createTopic;
-          return act(invocation, name, { ...options, queues });
+          return act(invocation, name, { ...options, ...queues });
         },
         'write',
       ),
@@ -60,9 +69,15 @@ export function addTopicCreate(topic: Command, run: Run): void {
 }
 
 /** More queues would move the keys of a queue selector, so an existing topic keeps its number. */
-async function presentQueueCount({ client, signal }: Invocation, topic: string): Promise<number> {
+async function queuesOf(
+  { client, signal }: Invocation,
+  topic: string,
+  options: Partial<CreateOptions>,
+): Promise<Queues> {
+  if (options.queues !== undefined) return { queues: options.queues };
   const counts = new Set<number>();
-  for (const { group } of await client().directory.wholeCluster()) {
+  const groups = await client().directory.wholeCluster();
+  for (const { group } of groups) {
     try {
       const request = { kind: 'topicDescribe', topic } as const;
       const { queueCount, queues } = (await client().askGroup(group, request, { signal })).topic;
@@ -71,8 +86,9 @@ async function presentQueueCount({ client, signal }: Invocation, topic: string):
       if (!(error instanceof BrokerError) || error.code !== 'topicNotFound') throw error;
     }
   }
-  const [count = DEFAULT_QUEUE_COUNT, ...others] = counts;
-  if (others.length === 0) return count;
+  const [queues, ...others] = counts;
+  if (queues === undefined) return newTopicQueues(options, groups.length);
+  if (others.length === 0) return { queues };
   throw usageError(
     `Topic ${topic} exists, with ${[...counts].join(' and ')} queues in different broker groups`,
     'give --queues',
@@ -103,6 +119,14 @@ async function createTopic(
   const accepts = options.type === undefined ? '' : `, accepts ${typesText(topic)}`;
   const text = `topic ${name} ${verb} ${plural(topic.queueCount, topic.isFixed ? 'fixed queue' : 'queue')}${accepts}${declaredText(topic)}\n`;
   invocation.print(output === 'json' ? topicJson(topic, created) : text);
+  if (
+    created &&
+    !topic.isFixed &&
+    wantsFixedOrder(options, (await client.directory.names()).length)
+  )
+    invocation.note(
+      'One broker group will store all its ordered messages. A topic that is created with --fixed, or without --queues, spreads them.',
+    );
   return CLI_EXIT.ok;
 }
 
@@ -172,8 +196,6 @@ async function previewCreation(
   return printDryRun(invocation, [...steps].join('; ') || null);
 }
 
-interface CreateOptions extends DryRunFlag, SettingOptions {
-  readonly queues: number;
-  readonly fixed?: true;
+interface CreateOptions extends DryRunFlag, SettingOptions, Queues {
   readonly type?: readonly number[];
 }
