@@ -58,6 +58,7 @@ interface Listing {
   readonly registered: readonly KnownGroup[];
   readonly groups: readonly KnownGroup[];
   readonly absent: readonly KnownGroup[];
+  readonly retired: ReadonlySet<string>;
   readonly atMs: number;
 }
 
@@ -106,11 +107,18 @@ export class NodeDirectory {
     return (await this.wholeCluster()).map(({ group }) => group);
   }
 
+  /** The retired and the lost groups by name, with their nodes that are still registered. @throws NoNodesKnown */
+  async retired(): Promise<ReadonlyMap<string, readonly KnownNode[]>> {
+    const { registered, retired } = await this.#listing();
+    const nodesOf = (name: string) => registered.find(({ group }) => group === name)?.nodes ?? [];
+    return new Map([...retired].sort().map((name) => [name, nodesOf(name)]));
+  }
+
   async #listing(): Promise<Listing> {
     const { endpoints, clock } = this.#options;
     if (endpoints.length > 0) {
       const groups = [{ cluster: '', group: '', master: null, nodes: endpoints }];
-      return { registered: groups, groups, absent: [], atMs: 0 };
+      return { registered: groups, groups, absent: [], retired: new Set(), atMs: 0 };
     }
     if (this.#known !== null && clock.monotonicMs() - this.#known.atMs < ROUTES_AGE_MS_MAX) {
       return this.#known;
@@ -194,7 +202,8 @@ export class NodeDirectory {
     );
     for (const group of [...retired, ...groups.map((each) => each.group)]) absent.delete(group);
     this.hasSeveral = groups.length + absent.size > 1;
-    this.#known = { registered, groups, absent: [...absent.values()], atMs: clock.monotonicMs() };
+    const atMs = clock.monotonicMs();
+    this.#known = { registered, groups, absent: [...absent.values()], retired, atMs };
     return this.#known;
   }
 

@@ -272,10 +272,11 @@ function finished(
     const word = paint(state === 'done' ? 'done' : 'nothing to do', 'good');
     print(`${word}: ${doneText(wish, progress?.heir ?? '')}\n`);
   }
-  if (state === 'pending')
+  if (state !== 'pending' && wish.action === 'retire') note(afterRetirementText(wish.brokerGroup));
+  // A command that runs this one as a step says itself how to go on.
+  if (state === 'pending' && invocation.environment.onTransientError === undefined)
     note(
       'It continues in the background. Rerun the command to watch it, or add --cancel to stop it.',
     );
-  else if (wish.action === 'retire') note(afterRetirementText(wish.brokerGroup));
   return CLI_EXIT.ok;
 }

@@ -23,7 +23,7 @@ import {
   type Member,
   SEGMENT_SIZE_BYTES,
 } from '../production/broker-config.ts';
-import { countedGroups, countMaxOf } from '../production/counted-groups.ts';
+import { countedGroups } from '../production/counted-groups.ts';
 
 const VOTER_COUNT_MAX = 9;
 const FILE_MODE = 0o644;
@@ -154,9 +154,9 @@ function groupsOf<Node extends Member>(
   { groupId, groups: count = 1, namesrv }: InitOptions,
   nodes: readonly Node[],
 ) {
-  const first = { name: groupId, nodes };
-  if (count > countMaxOf(first))
-    throw usageError(`--groups: there are ports for only ${countMaxOf(first)} broker groups`);
+  const groups = countedGroups({ name: groupId, nodes }).slice(0, count);
+  if (groups.length < count)
+    throw usageError(`--groups: there are ports for only ${groups.length} broker groups`);
   if (count > 1 && namesrv === undefined)
     throw usageError('--groups needs --namesrv', 'broker groups find each other there');
   if (count > 1 && new Set(nodes.map(({ raftAddress }) => hostOf(raftAddress))).size < nodes.length)
@@ -164,7 +164,6 @@ function groupsOf<Node extends Member>(
       '--groups needs a machine for each voter',
       'to try things on one, use `mq-raft dev --groups`',
     );
-  const groups = countedGroups(first, count);
   for (const group of groups) {
     parseGroupId(group.name);
     for (const { nodeId } of group.nodes) nodeIdOf(nodeId);

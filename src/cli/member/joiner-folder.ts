@@ -9,6 +9,7 @@ import type { Invocation } from '../invocation/invocation.ts';
 import { machineHostOf, machinesOf } from '../production/machines.ts';
 import { ProductionDirectory, type WrittenMachine } from '../production/production-directory.ts';
 import { dataDirOf, type ProductionFlags } from '../production/production-flags.ts';
+import { sharedAddressOf } from '../production/shared-name.ts';
 
 /**
  * Validates before the group is changed, because a token is shown only once.
@@ -30,6 +31,10 @@ export async function joinerFolder(
   const { report } = await askGroup(invocation, { kind: 'members' });
   // An uncommitted removal may still be undone.
   const removedIds = [...(report.isCommitted ? report.removed : []), ...leavingIds];
+  const known = await invocation.admin().directory.groups();
+  const sharedAddress = sharedAddressOf(
+    known.find(({ group }) => group === report.groupId)?.nodes ?? [],
+  );
   return (ticket) => {
     const namesrv = nameServersOf(invocation, clusterNameOf(ticket.clusterId));
     const origin = {
@@ -43,7 +48,17 @@ export async function joinerFolder(
       .filter((address) => machineHostOf(address) === host && slotOf(ticket.raftAddress) === 1)
       .slice(0, 1);
     const [machine] = machinesOf(
-      [{ ...ticket, settings: ticket.settings ?? [], dataDir, namesrv, origin, removedIds }],
+      [
+        {
+          ...ticket,
+          settings: ticket.settings ?? [],
+          dataDir,
+          namesrv,
+          origin,
+          removedIds,
+          sharedAddress,
+        },
+      ],
       beside,
     );
     return directory.write(machine!); // one host

@@ -20,6 +20,8 @@ export interface NewBroker extends Member, Location {
   /** Parent of the node's data directory. */
   readonly dataDir: string;
   readonly namesrv: readonly string[];
+  /** The gRPC address that all nodes of the broker group advertise. */
+  readonly sharedAddress?: string | undefined;
   /** Set only for the founders of a production group. Later members follow the group. */
   readonly keepsUnconsumed?: boolean;
   /** The values that a node of an existing cluster must have; absent if the node founds a cluster. */
@@ -124,18 +126,21 @@ token: "${origin.token}"`;
 members:${members.join('')}`;
 }
 
-function advertisedText({ origin, raftAddress }: NewBroker): string {
-  const { grpc, http } = portsOfSlot(slotOf(raftAddress));
-  if ('members' in origin) {
+function advertisedText({ origin, raftAddress, sharedAddress }: NewBroker): string {
+  const { grpc, http, remoting } = portsOfSlot(slotOf(raftAddress));
+  if ('members' in origin && sharedAddress === undefined) {
     return `# Advertised addresses, if they differ from this node's address in members:
 # advertise-grpc: mq.example.com:${grpc}
 # advertise-raft: ${raftAddress}
 # advertise-http: mq.example.com:${http}`;
   }
+  const own = (port: number) => scalar(`${hostOf(raftAddress)}:${port}`);
+  // Classic clients need each node under an address of its own, and would be given the shared host.
+  const classic = sharedAddress === undefined ? '' : `advertise-remoting: ${own(remoting)}\n`;
   return `# Where others reach this node.
-advertise-grpc: ${scalar(`${hostOf(raftAddress)}:${grpc}`)}
-advertise-raft: ${scalar(raftAddress)}
-advertise-http: ${scalar(`${hostOf(raftAddress)}:${http}`)}`;
+advertise-grpc: ${sharedAddress === undefined ? own(grpc) : scalar(sharedAddress)}
+${classic}advertise-raft: ${scalar(raftAddress)}
+advertise-http: ${own(http)}`;
 }
 
 function segmentText(sizeBytes: number): string {

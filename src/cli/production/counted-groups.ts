@@ -10,19 +10,20 @@ export interface CountedGroup {
   readonly nodes: readonly Member[];
 }
 
-/** How many groups, the first included, find ports on its machines. */
-export function countMaxOf({ nodes }: Pick<CountedGroup, 'nodes'>): number {
-  const slot = Math.max(1, ...nodes.map(({ raftAddress }) => slotOf(raftAddress)));
-  return BROKERS_PER_MACHINE_MAX + 1 - slot;
-}
-
 /**
  * `broker-a` with `n1` is followed by `broker-b` with `n1-b`, on the same machine. No name or port depends on the
  * count, so another count changes no group that stays.
+ *
+ * @param retired names that a cluster never takes again, and that are skipped
+ * @returns the first group, and all that find ports on its machines; a count takes from the start
  */
-export function countedGroups<Group extends CountedGroup>(first: Group, count: number): Group[] {
+export function countedGroups<Group extends CountedGroup>(
+  first: Group,
+  retired: readonly string[] = [],
+): Group[] {
+  const slot = Math.max(1, ...first.nodes.map(({ raftAddress }) => slotOf(raftAddress)));
   const [, stem = first.name, letter = 'a'] = /^(.*)-([a-z])$/.exec(first.name) ?? [];
-  return Array.from({ length: count }, (_, at) => {
+  return Array.from({ length: BROKERS_PER_MACHINE_MAX + 1 - slot }, (_, at) => {
     if (at === 0) return first;
     const suffix = suffixOf(LETTERS.indexOf(letter) + at);
     const nodes = first.nodes.map((node) => ({
@@ -31,7 +32,7 @@ export function countedGroups<Group extends CountedGroup>(first: Group, count: n
       raftAddress: `${hostOf(node.raftAddress)}:${portsOfSlot(slotOf(node.raftAddress) + at).raft}`,
     }));
     return { ...first, name: `${stem}-${suffix}`, nodes };
-  });
+  }).filter((group) => group === first || !retired.includes(group.name));
 }
 
 /** After z comes za, so that a new broker group sorts after the others. */

@@ -136,10 +136,15 @@ export class ProductionDirectory {
     const copy = (from: string, name: string, mode: number): void =>
       files.write(join(folder, name), this.#read(from), mode);
     if (broker !== null) {
-      const { nodeId: name, origin } = broker;
+      const { nodeId: name, origin, sharedAddress } = broker;
       // The Node.js client checks every node's certificate against the first address that it was given.
       const peers = 'join' in origin ? origin.join : origin.members.map((each) => each.raftAddress);
-      const hosts = [...new Set([host, ...peers.map(machineHostOf)])];
+      const hosts = [
+        ...new Set([
+          host,
+          ...[...peers, ...(sharedAddress ? [sharedAddress] : [])].map(machineHostOf),
+        ]),
+      ];
       copy(this.#certificate({ role: 'node', name }, hosts), `${name}.pem`, SECRET_MODE);
     }
     if (nameServer !== null) {

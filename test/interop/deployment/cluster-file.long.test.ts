@@ -1,4 +1,4 @@
-/** From one broker group to two in two regions, by the manual: only cluster.yaml is edited, under load and with security on. */
+/** Broker groups that share machines, from their creation to a second region, by the manual: only cluster.yaml is edited, under load and with security on. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,11 +15,14 @@ const PAGE = 'docs/operations/cluster-file.md';
 const PRODUCTION = 'docs/operations/production.md';
 const CLIENTS = `node ${fileURLToPath(new URL('../helpers/production-clients.js', import.meta.url))}`;
 const OPERATOR = 8;
-const MACHINES = [1, 2, 3, 4, 5, 6, 7, 8, 9, 11, 12, 13, 14, 15, 16];
-const EAST = { a1: 1, a2: 2, a4: 7, b1: 4, b2: 5, b7: 6 };
+const MACHINES = [1, 2, 3, 4, 8, 9, 11, 12, 13];
+const EAST = { n1: 1, n2: 2, n5: 4 };
+const BROKERS = 'mq-raft-brokers.target';
 
 const ARCHIVE = 'servers/10.0.0.9/var-lib/mq-raft/archive';
 const EXPORT = `mq-raft archive export ${ARCHIVE} orders --key-file payments/archive.key`;
+
+const CONSUME = 'mq-raft consume orders --group all --until-empty -o json';
 
 const hostOf = (machine: number): string => `10.0.0.${machine}`;
 
@@ -49,7 +52,9 @@ class Operator {
   }
 
   edit(): void {
-    const [, kind, text = ''] = this.#edits.shift()!;
+    const [, kind, whole = ''] = this.#edits.shift()!;
+    // Half as many processes show the same.
+    const text = whole.replace(/(?<=count: )\d+/g, (count) => String(Number(count) / 2));
     writeFileSync(
       this.#path,
       kind === 'yaml' ? text : edited(readFileSync(this.#path, 'utf8'), text),
@@ -73,7 +78,10 @@ class Operator {
       equal(code, 0, stdout);
       return stdout;
     });
-    match(await this.run('mq-raft cluster apply cluster.yaml'), /^nothing to do[^\n]*\n$/);
+    match(
+      await this.run('mq-raft cluster apply cluster.yaml'),
+      /^nothing to do[^\n]*\n(warning: .* too small.*\n)*$/,
+    );
   }
 
   /** By broker group. Other checks depend on this machine's speed. */
@@ -138,6 +146,34 @@ async function assertArchived({ run, site }: Operator, bodies: readonly string[]
   await run(`${restore} --to restored --node r1=10.0.0.8:10912`);
 }
 
+/** With messages of a plain topic and queues of an ordered one in it. */
+async function retireThird(operator: Operator): Promise<void> {
+  const { run, site } = operator;
+  await run('mq-raft topic move ledger --to broker-c --queues 0-3');
+  operator.edit();
+  await operator.next(async (line) => {
+    const apply = site.start(OPERATOR, line);
+    await apply.written('stdout', /retire broker-c/);
+    await run('mq-raft cluster retire broker-c --allow-duplicates --yes --no-wait');
+    await site.until(
+      OPERATOR,
+      `${CONSUME} >> consumed; mq-raft cluster retire broker-c --yes --wait 2s`,
+    );
+    const { code, stdout } = await apply.end(LONG_BODY_TIMEOUT_MS);
+    equal(code, 0, stdout);
+    const lines = printedLines(stdout);
+    equal(lines.length, 3, stdout);
+    for (const stop of lines) await run(stop);
+    return stdout;
+  });
+  match(
+    await run(
+      "sed 's/count: 2/count: 3/' cluster.yaml > more.yaml; mq-raft cluster apply more.yaml --dry-run",
+    ),
+    /1\. create broker group broker-d with n1-d,/,
+  );
+}
+
 async function scenario(owner: Owner): Promise<void> {
   const operator = new Operator(await Site.open(owner, MACHINES));
   const { run, site } = operator;
@@ -148,6 +184,7 @@ async function scenario(owner: Owner): Promise<void> {
   const firstMessages = commandBlocksOf(readFileSync(PRODUCTION, 'utf8'))[1]!;
   await runBlock(run, PRODUCTION, firstMessages);
   match(await run('mq-raft cluster settings get retention-hours'), /168 +cluster/);
+  match(await run('mq-raft topic create ledger --type fifo'), /16 fixed queues/);
   const endpoints = [1, 2, 11, 12].map((machine) => `${hostOf(machine)}:8081`).join(';');
   const sender = site.start(
     OPERATOR,
@@ -157,17 +194,17 @@ async function scenario(owner: Owner): Promise<void> {
 
   operator.edit();
   await operator.applyNext(3);
-  equal((await run('mq-raft status')).match(/survives 1 /g)?.length, 2);
+  await retireThird(operator);
 
-  await run('ssh 10.0.0.3 systemctl kill mq-raft-broker');
+  await run(`ssh 10.0.0.3 systemctl kill ${BROKERS}`);
   operator.edit();
   match(
     await run('mq-raft cluster apply cluster.yaml', 4),
-    /line 12: a4 would replace a3 in broker-a, which needs --prune/,
+    /line 11: n4 would replace n3 in broker-a, which needs --prune/,
   );
   await operator.applyNext(1);
 
-  await run("ssh 10.0.0.6 'systemctl kill mq-raft-broker; rm -r /var/lib/mq-raft/b3'");
+  await run(`ssh 10.0.0.4 'systemctl kill ${BROKERS}; rm -r /var/lib/mq-raft/*'`);
   await site.until(OPERATOR, 'mq-raft cluster apply cluster.yaml; [ $? = 8 ]');
   operator.edit();
   await operator.applyNext(1);
@@ -176,36 +213,33 @@ async function scenario(owner: Owner): Promise<void> {
   await operator.applyNext(1);
 
   operator.edit();
-  await operator.applyNext(7);
+  await operator.applyNext(4);
   await assertChecksNameServers(operator);
   await operator.next(async (line) => {
     const output = await run(`${line} --allow slowDisk`);
     if (line.includes('west'))
       match(
         await run('mq-raft cluster apply cluster.yaml', 4),
-        /a1 is a standby of broker-a.*--to east/,
+        /n1 is a standby of broker-a.*--to east/,
       );
     return output;
   });
 
   // The link fails first, so that the standbys lack acknowledged messages.
-  for (const machine of [11, 12, 13, 14, 15, 16])
-    await run(`ssh ${hostOf(machine)} ip link set eth0 down`);
+  for (const machine of [11, 12, 13]) await run(`ssh ${hostOf(machine)} ip link set eth0 down`);
   await run(
     'mq-raft send orders last --count 6 --namesrv 10.0.0.1:9876 --ca payments/ca/ca.crt --credentials payments/access.key',
   );
   await site.until(OPERATOR, `[ $(${EXPORT} | grep -c '"last') = 6 ]`);
   await run('mkdir old');
   for (const [nodeId, machine] of Object.entries(EAST)) {
-    await run(
-      `ssh ${hostOf(machine)} systemctl kill mq-raft-broker ${machine <= 2 ? 'mq-raft-namesrv' : ''}`,
-    );
+    await run(`ssh ${hostOf(machine)} systemctl kill ${BROKERS}`);
+    if (machine <= 2) await run(`ssh ${hostOf(machine)} systemctl kill mq-raft-namesrv`);
     // The kernel would go on sending what the killed broker had written.
     await run(`ssh ${hostOf(machine)} ip link set eth0 down`);
-    await run(`mv servers/${hostOf(machine)}/var-lib/mq-raft/${nodeId} old`);
+    await run(`mv servers/${hostOf(machine)}/var-lib/mq-raft/{${nodeId},${nodeId}-b} old`);
   }
-  for (const machine of [11, 12, 13, 14, 15, 16])
-    await run(`ssh ${hostOf(machine)} ip link set eth0 up`);
+  for (const machine of [11, 12, 13]) await run(`ssh ${hostOf(machine)} ip link set eth0 up`);
   // An operator comes later than the 10 s for which the standbys know that their users are current.
   match(await run('mq-raft user list --timeout 12s', 6), /no answer in time/);
   await site.until(OPERATOR, 'mq-raft site fail-over --to west --dry-run');
@@ -214,14 +248,17 @@ async function scenario(owner: Owner): Promise<void> {
   equal(said.match(/^== broker-.\n(.*\n)+?messages: .*sent again/gm)?.length, 2, said);
   equal(said.match(/The list is complete/g)?.length, 2);
   match(await operator.next(), /nothing to do/);
-  match(readFileSync(join(site.cwd, 'cluster.yaml'), 'utf8'), /voters:\n +a5: 10.0.0.11/);
+  match(
+    readFileSync(join(site.cwd, 'cluster.yaml'), 'utf8'),
+    /count: 2\n +voters:\n +s1: 10.0.0.11/,
+  );
   equal(operator.blocks.length, 0);
 
   await run('mq-raft send orders after');
   writeFileSync(join(site.cwd, 'load.stop'), '');
   const { code, stdout } = await sender.end(LONG_BODY_TIMEOUT_MS);
   equal(code, 0, stdout);
-  const output = await run('mq-raft consume orders --group all --until-empty -o json');
+  const output = await run(`cat consumed; ${CONSUME}`);
   const bodies: string[] = (output.match(/^\{.*/gm) ?? []).flatMap(
     (line) => JSON.parse(line).body ?? [],
   );
@@ -238,7 +275,7 @@ async function scenario(owner: Owner): Promise<void> {
 }
 
 test(
-  'one file takes a cluster through growth, a replacement, a drill and a failover, and no message is lost',
+  'one file takes a cluster through growth, a retirement, a replacement, a drill and a failover, and no message is lost',
   { skip: whyNoContainers() ?? false },
   () => owning(scenario, 3 * LONG_BODY_TIMEOUT_MS),
 );

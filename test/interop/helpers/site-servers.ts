@@ -37,7 +37,7 @@ done`;
 
 /** The lines that a command asks the operator to run. */
 export function printedLines(output: string): readonly string[] {
-  return output.match(/(?<=^ {2})(scp|mq-raft) .*/gm) ?? [];
+  return output.match(/(?<=^ {2})(scp|ssh|mq-raft) .*/gm) ?? [];
 }
 
 export function makeServers(site: Site, hosts: readonly string[]): void {

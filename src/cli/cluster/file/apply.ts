@@ -20,6 +20,7 @@ import { ClusterAccess } from './cluster-access.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import { type Drift, driftOf } from './drift.ts';
 import { Folders, type Founding } from './folders.ts';
+import { notesOf, survivalOf } from './machine-notes.ts';
 import type { Step } from './member-steps.ts';
 import { isDegraded, outagesOf } from './outages.ts';
 import { commandOf, printPlan, problemsError } from './output.ts';
@@ -39,8 +40,8 @@ export function applyVerb(runCli: RunCli): Verb {
     name: 'apply',
     short: null,
     description: 'create or change a cluster to match a file',
-    help: `Shows the plan, writes a folder for each new machine, prints the line that
-installs it, and continues as the machines come up. Rerun it to resume.
+    help: `Shows the plan, writes the folders of new servers, prints one line that installs
+each machine, and continues as the machines come up. Rerun it to resume.
 Exit code 8 if a voter is down.
 
 Examples:
@@ -64,14 +65,18 @@ Examples:
   };
 }
 
-function readClusterFile({ environment }: Invocation, path: string): ClusterFile {
+function readClusterFile(
+  { environment }: Invocation,
+  path: string,
+  retired: readonly string[] = [],
+): ClusterFile {
   const text = environment.files.read(path);
   if (text === null)
     throw usageError(
       `${path} does not exist`,
       '`mq-raft cluster export` writes the file of a running cluster',
     );
-  const parsed = parseClusterFile(text);
+  const parsed = parseClusterFile(text, retired);
   if ('file' in parsed) return parsed.file;
   throw problemsError(path, CLI_EXIT.usage, parsed.problems);
 }
@@ -82,15 +87,17 @@ async function apply(
   options: ApplyOptions,
   runCli: RunCli,
 ): Promise<number> {
-  const file = readClusterFile(invocation, path);
-  const access = new ClusterAccess(invocation, options, file, runCli);
+  const first = readClusterFile(invocation, path);
+  const access = new ClusterAccess(invocation, options, first, runCli);
   const directory = access.directoryFor(path, options.clusterDir);
-  const all = new Folders(directory, file, invocation.environment);
-  if (all.founding.isNew) access.keyPath = directory.keyPath;
+  if (new Folders(directory, first, invocation.environment).founding.isNew)
+    access.keyPath = directory.keyPath;
   const { variables } = invocation.environment;
   const isReachGiven = (options.ca ?? variables['MQ_RAFT_CA']) !== undefined;
   if (!isReachGiven && directory.hasIssued(ADMINISTRATOR)) access.directory = directory;
   const seen = await access.with(survey);
+  const file = readClusterFile(invocation, path, [...seen.retired.keys()]);
+  const all = new Folders(directory, file, invocation.environment);
   const founding = foundingOf(file, seen, all, access);
   const prunes = options.prune === true;
   const drift = driftOf(file, seen, founding.groups, prunes);
@@ -105,7 +112,15 @@ async function apply(
   const isDryRun = options.dryRun === true;
   const steps = stepLines(job, drift);
   const outages = founding.groups.length > 0 ? [] : outagesOf(file, seen, drift, prunes);
-  printPlan(invocation, { cluster: file.cluster, steps, kept: drift.kept, outages, isDryRun });
+  const notes = { survival: survivalOf(file), ...notesOf(file, seen, folders !== null) };
+  printPlan(invocation, {
+    cluster: file.cluster,
+    steps,
+    kept: drift.kept,
+    outages,
+    isDryRun,
+    ...notes,
+  });
   if (steps.length === 0) return isDegraded(outages) ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
   const exit = await checkSteps(job, drift, isDryRun);
   if (isDryRun || exit !== CLI_EXIT.ok) return exit;
@@ -247,6 +262,7 @@ function flagsOf(
       return [...allowed, '--yes'];
     case 'retirement':
       return ['--yes'];
+    case 'cancellation':
     case 'topic':
     case 'topicLoss':
       return [];
@@ -293,7 +309,9 @@ async function checkSteps(
   isDryRun: boolean,
 ): Promise<number> {
   const exits: number[] = [];
-  for (const step of steps.filter(({ awaits }) => awaits === null)) {
+  for (const step of steps.filter(
+    ({ awaits, kind }) => awaits === null && kind !== 'cancellation',
+  )) {
     const isShown = isDryRun && step.words.some((word) => word.startsWith('retention-'));
     exits.push(
       await access.run([...wordsOf(step), '--dry-run'], isShown ? invocation.print : () => {}),

@@ -3,10 +3,11 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { nameServersInForce } from '../../../protocol/name-server-list.ts';
-import type { ClusterFile } from './cluster-file.ts';
+import { type ClusterFile, hostPartOf } from './cluster-file.ts';
 import { driftOf } from './drift.ts';
 import { describe, keptLine } from './export.ts';
 import { clusterFileText } from './file-text.ts';
+import { notesOf, survivalOf } from './machine-notes.ts';
 import { commandOf } from './output.ts';
 import { parseClusterFile } from './parse.ts';
 import type { RunningGroup, Survey } from './survey.ts';
@@ -68,10 +69,12 @@ function running(
       settings: file.settings.map((row) => ({ ...row, isRecorded: true })),
       topics: file.topics,
       hasJoined: true,
+      registered: [],
+      sizes: new Map(),
     } as unknown as RunningGroup;
   });
   const nameServers = file.nameServers.map(({ address }) => ({ address, isReachable: true }));
-  return { groups, silent: new Map(), nameServers, absence: null };
+  return { groups, silent: new Map(), retired: new Map(), nameServers, absence: null };
 }
 
 function stepsOf(text: string, seen: Survey, prunes = false): readonly string[] {
@@ -294,7 +297,7 @@ test('a count that is no number, or derives what the file uses, is refused', () 
     match(problemsOf(counted(count)).join(), /^13: count must be a number .* from 1 to 64/);
   const other = (name: string, address: string) => `  ${name}:\n    voters: { x: "${address}" }\n`;
   deepEqual(problemsOf(counted(3) + other('broker-c', 'h4')), [
-    '14: broker-c is one of the broker groups that line 13 counts',
+    '14: broker-c is one of the broker groups that line 13 counts; put new broker groups into an entry with another name, such as more-a',
   ]);
   deepEqual(problemsOf(counted(3, FILE + other('other-a', 'h1:14105')) + other('last', 'h1')), [
     '17: h1:10912 is used in line 12 too; a broker of another group can use h1:14102',
@@ -323,4 +326,85 @@ test('one edit replaces a machine in all counted broker groups', () => {
     'member add n4-b --addr h4:14102 --region east --zone e3 --broker-group broker-b',
     'member replace n3-b n4-b --planned --broker-group broker-b (later)',
   ]);
+});
+
+test('a count skips retired names, in the file and in its export', () => {
+  const retired = ['broker-c', 'broker-d'];
+  const parsed = parseClusterFile(counted(3), retired);
+  ok('file' in parsed);
+  deepEqual(
+    parsed.file.groups.map(({ name, nodes }) => `${name} ${nodes[0]?.raftAddress}`),
+    ['broker-a h1:10912', 'broker-b h1:14102', 'broker-e h1:14105'],
+  );
+  const text = clusterFileText(parsed.file, '', retired);
+  deepEqual(text.match(/count: \d|broker-.:/g), ['broker-a:', 'count: 3']);
+});
+
+test('a lower count retires its last groups together, and the former count takes that back', () => {
+  const seen = running(counted(4));
+  deepEqual(stepsOf(counted(2), seen, true), [
+    'cluster retire broker-c',
+    'cluster retire broker-d',
+  ]);
+  const groups = seen.groups.map((group, at) => ({ ...group, isLeaving: at === 3 }));
+  deepEqual(stepsOf(counted(4), { ...seen, groups }), ['cluster retire broker-d --cancel']);
+});
+
+test('the brokers of retired groups get a line that stops them, unless another has their unit', () => {
+  const nodesAt = (...all: string[]) =>
+    all.map((raft) => ({ nodeId: 'x', raft, grpc: null, http: null }));
+  const retired = new Map([
+    ['broker-c', nodesAt('h1:14103', 'h2:14103')],
+    ['broker-d', nodesAt('h1:14104')],
+    ['old', nodesAt('h3:7000', 'h4:10912')],
+  ]);
+  deepEqual(notesOf(read(FILE), { ...running(FILE), retired }, true).stopLines, [
+    'ssh h1 sudo systemctl disable --now mq-raft-broker-3 mq-raft-broker-4',
+    'ssh h2 sudo systemctl disable --now mq-raft-broker-3',
+    'ssh h4 sudo systemctl disable --now mq-raft-broker',
+  ]);
+});
+
+test('a plan says whose loss is survived, and which machine is too small for the count', () => {
+  equal(survivalOf(read(counted(4))), 'survives the loss of any one machine');
+  equal(
+    survivalOf(read(`${FILE.replace('[h1, h2]', '[h2]')}  solo:\n    voters: { s: h4 }\n`)),
+    'the loss of h4 stops solo; that of any other machine is survived; without h2, it has no name server',
+  );
+  const seen = running(FILE);
+  const sizes = new Map([['h1', { coreCount: 4, memoryBytes: 2 ** 36 }]]);
+  const sized = { ...seen, groups: seen.groups.map((group) => ({ ...group, sizes })) };
+  deepEqual(
+    [4, 5].map((count) => notesOf(read(counted(count)), sized, true).warnings),
+    [[], ['machine h1 is too small: its 5 brokers need 5 cores, and it has 4']],
+  );
+});
+
+test('a shared name serves one set of machines, and an export finds it', () => {
+  const shared = '    shared-name: mq.example.com\n';
+  const text = counted(2) + shared;
+  match(
+    problemsOf(`${text}  other:\n    voters: { x: h4 }\n${shared}`).join(),
+    /^17: mq.example.com:8081 is used in line 14/,
+  );
+  match(problemsOf(FILE.replace('n2: h2', 'n2: h2:14102') + shared).join(), /the same port/);
+  const seen = running(text);
+  const advertising = (host: (raft: string) => string) => ({
+    ...seen,
+    groups: seen.groups.map((group, at) => ({
+      ...group,
+      registered: group.report.members.map(({ nodeId, raftAddress: raft }) => {
+        return { nodeId, raft, grpc: `${host(raft)}:${[8081, 14302][at]}`, http: null };
+      }),
+    })),
+  });
+  const [named, unnamed] = [advertising(() => 'mq.example.com'), advertising(hostPartOf)];
+  deepEqual(
+    [named, unnamed].map(({ groups }) =>
+      clusterFileText(describe(groups, [])).match(/count.*|shared.*/g),
+    ),
+    [['count: 2', 'shared-name: mq.example.com'], ['count: 2']],
+  );
+  deepEqual(notesOf(read(text), named, true).warnings, []);
+  match(notesOf(read(text), unnamed, true).warnings.join(), /^n1, .*n3-b ran before shared-name/);
 });

@@ -23,6 +23,10 @@ export interface FileGroup extends Lined {
   readonly nodes: readonly FileNode[];
   /** Site rules; omitted rules stay as they are. */
   readonly sites: PolicyChange;
+  /** The host that new nodes advertise to gRPC clients, instead of their own. */
+  readonly sharedName?: string;
+  /** A `count` of an earlier group asks for this one. */
+  readonly isDerived?: boolean;
 }
 
 export interface ClusterFile {

@@ -9,7 +9,7 @@ import {
 } from '../../../protocol/name-server-list.ts';
 import { ARCHIVE_LAG_MS_MAX } from '../../../protocol/requests/archive.ts';
 import type { ClusterFile, FileGroup } from './cluster-file.ts';
-import { addStep, type Changes, compareGroup, sitesSteps } from './member-steps.ts';
+import { addStep, type Changes, compareGroup, type Step, sitesSteps } from './member-steps.ts';
 import type { RunningGroup, Survey } from './survey.ts';
 import { topicSteps } from './topics.ts';
 
@@ -55,6 +55,7 @@ export function driftOf(
   const servers = compareNameServers(file, survey, { prunes, awaitsGroups }, changes);
   for (const group of file.groups) {
     const running = serving.find(({ name }) => name === group.name);
+    if (running?.isLeaving && group.isDerived) changes.steps.push(cancellationOf(group));
     if (running !== undefined) compareGroup(group, running, prunes, changes);
     else if (founding.includes(group.name)) {
       const standbys = group.nodes.filter(({ isStandby }) => isStandby);
@@ -73,10 +74,10 @@ export function driftOf(
   }
   changes.steps.push(...topicSteps(file.topics, serving, awaitsGroups));
   const known = [...survey.groups.map(({ name }) => name), ...survey.silent.keys()];
+  const awaits =
+    awaitsGroups ??
+    (changes.steps.length + changes.joining.length === 0 ? null : 'the steps before');
   for (const name of known.filter((each) => file.groups.every((group) => group.name !== each))) {
-    const awaits =
-      awaitsGroups ??
-      (changes.steps.length + changes.joining.length === 0 ? null : 'the steps before');
     if (prunes)
       changes.steps.push({ words: ['cluster', 'retire', name], awaits, kind: 'retirement' });
     else changes.kept.push(`broker group ${name}`);
@@ -93,6 +94,12 @@ export function driftOf(
     absent,
     newArchiver: serving.some(isArchived) ? undefined : file.archiver,
   };
+}
+
+/** A count skips a retired group, so it would found another one as soon as this one has left. */
+function cancellationOf({ name }: FileGroup): Step {
+  const words = ['cluster', 'retire', name, '--cancel'];
+  return { words, awaits: null, kind: 'cancellation', remark: 'the count includes it' };
 }
 
 function compareNameServers(

@@ -1,6 +1,7 @@
 /** `mq-raft cluster export`: the file of a running cluster. */
 import type { Command } from 'commander';
 import { clusterNameOf } from '../../../base/cluster-name.ts';
+import { portsOfSlot, slotOf } from '../../../protocol/broker-ports.ts';
 import { declarationOf } from '../../../protocol/cluster-settings.ts';
 import { locationOf } from '../../../protocol/requests/sites.ts';
 import { CliError, usageError } from '../../invocation/cli-error.ts';
@@ -8,7 +9,8 @@ import { CLI_EXIT, type CliExit } from '../../invocation/exit-codes.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 import type { Verb } from '../../invocation/verb.ts';
 import { jsonLine } from '../../output/json.ts';
-import type { ClusterFile, FileGroup } from './cluster-file.ts';
+import { sharedAddressOf } from '../../production/shared-name.ts';
+import { type ClusterFile, type FileGroup, hostPartOf } from './cluster-file.ts';
 import { clusterFileText } from './file-text.ts';
 import { FILE_SETTING_KEYS } from './parse.ts';
 import { type RunningGroup, survey } from './survey.ts';
@@ -43,13 +45,14 @@ async function exportCluster(
       'Addresses of nodes reach only one broker group',
       'give --namesrv or a context',
     );
-  const { groups, silent, absence } = await survey(invocation);
+  const { groups, silent, retired, absence } = await survey(invocation);
   // A file without one of the groups would tell --prune to retire it.
   for (const error of [absence, ...silent.values()]) if (error !== null) throw error;
   const before = path === undefined ? null : environment.files.read(path);
   const text =
-    clusterFileText(describe(groups, nameServers), keptLine(before, 'data-dir')) +
-    keptLine(before, 'archiver');
+    clusterFileText(describe(groups, nameServers), keptLine(before, 'data-dir'), [
+      ...retired.keys(),
+    ]) + keptLine(before, 'archiver');
   for (const { name, report } of groups) {
     const learners = report.members.filter(
       ({ role, isStandby }) => role === 'learner' && !isStandby,
@@ -98,14 +101,22 @@ export function describe(
   };
 }
 
-function describeGroup({ name, policy, report }: RunningGroup): FileGroup {
+function describeGroup({ name, policy, registered, report }: RunningGroup): FileGroup {
   const { survives, leaderZones: zones = [], standbyLagMaxMessages } = policy;
   const members = report.members.filter(
     ({ nodeId, isStandby }) => isStandby || report.voters.includes(nodeId),
   );
+  const shared = sharedAddressOf(registered) ?? '';
+  // The file cannot describe a proxy on another port.
+  const hasName =
+    !shared.startsWith('[') &&
+    members.every(({ raftAddress }) =>
+      shared.endsWith(`:${portsOfSlot(slotOf(raftAddress)).grpc}`),
+    );
   return {
     name,
     line: 0,
+    ...(hasName && { sharedName: hostPartOf(shared) }),
     nodes: members.map((member) => {
       const { nodeId, raftAddress, isStandby = false } = member;
       return { nodeId, raftAddress, ...locationOf(member), isStandby, line: 0 };

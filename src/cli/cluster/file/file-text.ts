@@ -6,7 +6,7 @@ import {
   locationOf,
   type PolicyChange,
 } from '../../../protocol/requests/sites.ts';
-import { countedGroups, countMaxOf } from '../../production/counted-groups.ts';
+import { countedGroups } from '../../production/counted-groups.ts';
 import { STATE_DIRECTORY } from '../../production/units.ts';
 import {
   type ClusterFile,
@@ -21,7 +21,11 @@ const HEAD = `# Edit this file, then run: mq-raft cluster apply FILE (docs/opera
 const NO_DATA_DIR = `# data-dir: ${STATE_DIRECTORY}\n`;
 
 /** @param dataDirLine empty if it is not known */
-export function clusterFileText(file: Omit<ClusterFile, 'dataDir'>, dataDirLine = ''): string {
+export function clusterFileText(
+  file: Omit<ClusterFile, 'dataDir'>,
+  dataDirLine = '',
+  retired: readonly string[] = [],
+): string {
   const { Document, isCollection, visit } = loadYaml();
   const machines = machinesOf(file);
   const document = new Document(
@@ -31,7 +35,7 @@ export function clusterFileText(file: Omit<ClusterFile, 'dataDir'>, dataDirLine 
       'name-servers': file.nameServers.map(({ address }) =>
         shortAddress(address, NAME_SERVER_PORT),
       ),
-      'broker-groups': groupsValue(file.groups),
+      'broker-groups': groupsValue(file.groups, retired),
       ...(file.settings.length > 0 && {
         settings: new Map(file.settings.map(({ key, value }) => [key, value])),
       }),
@@ -70,12 +74,15 @@ function machinesOf({ groups, nameServers }: Pick<ClusterFile, 'groups' | 'nameS
 }
 
 /** A group that a `count` of an earlier one derives gets no entry. */
-function groupsValue(groups: readonly FileGroup[]): ReadonlyMap<string, object> {
+function groupsValue(
+  groups: readonly FileGroup[],
+  retired: readonly string[],
+): ReadonlyMap<string, object> {
   const left = new Map(groups.map((group) => [group.name, group]));
   const entries = new Map<string, object>();
   for (const first of left.values()) {
     let count = 0;
-    for (const derived of countedGroups(first, countMaxOf(first))) {
+    for (const derived of countedGroups(first, retired)) {
       const group = left.get(derived.name);
       if (group === undefined || !isSameGroup(group, derived)) break;
       left.delete(group.name);
@@ -87,15 +94,16 @@ function groupsValue(groups: readonly FileGroup[]): ReadonlyMap<string, object> 
 }
 
 function isSameGroup(one: FileGroup, other: FileGroup): boolean {
-  const textOf = ({ nodes, sites }: FileGroup) =>
+  const textOf = ({ nodes, sites, sharedName }: FileGroup) =>
     JSON.stringify([
       nodes.map((at) => [at.nodeId, at.raftAddress, at.isStandby, at.region, at.zone]).sort(),
       sitesValue(sites),
+      sharedName,
     ]);
   return textOf(one) === textOf(other);
 }
 
-function groupValue({ nodes, sites }: FileGroup): object {
+function groupValue({ nodes, sites, sharedName }: FileGroup): object {
   const nodesOf = (isStandby: boolean) =>
     new Map(
       nodes
@@ -105,6 +113,7 @@ function groupValue({ nodes, sites }: FileGroup): object {
   const [standbys, rules] = [nodesOf(true), sitesValue(sites)];
   return {
     voters: nodesOf(false),
+    ...(sharedName && { 'shared-name': sharedName }),
     ...(standbys.size > 0 && { standbys }),
     ...(Object.keys(rules).length > 0 && { sites: rules }),
   };

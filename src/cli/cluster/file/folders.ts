@@ -107,7 +107,7 @@ export class Folders {
     const keeping = settings.some(({ key }) => key === 'keep-unconsumed')
       ? []
       : [{ key: 'keep-unconsumed', value: 'true' }];
-    const brokers = groups.flatMap(({ name: groupId, nodes }) => {
+    const brokers = groups.flatMap(({ name: groupId, nodes, sharedName }) => {
       const members = nodes.filter(({ isStandby }) => !isStandby);
       const origin = { members, segmentSizeBytes: SEGMENT_SIZE_BYTES };
       const given = isNew
@@ -127,6 +127,8 @@ export class Folders {
           namesrv: all,
           origin,
           ...given,
+          sharedAddress:
+            sharedName && `${sharedName}:${portsOfSlot(slotOf(node.raftAddress)).grpc}`,
         }),
       );
     });

@@ -11,8 +11,16 @@ export interface Step {
   readonly words: readonly string[];
   /** What must happen first; null if the step can run now. */
   readonly awaits: string | null;
-  /** A `change` step takes the options of a membership change. `removal`, `rule` and `topicLoss` need confirmation. */
-  readonly kind: 'change' | 'removal' | 'rule' | 'retirement' | 'setting' | 'topic' | 'topicLoss';
+  /** A `change` step takes the options of a membership change. `removal`, `rule`, `retirement` and `topicLoss` need confirmation. */
+  readonly kind:
+    | 'change'
+    | 'removal'
+    | 'rule'
+    | 'retirement'
+    | 'cancellation'
+    | 'setting'
+    | 'topic'
+    | 'topicLoss';
   /** Explains the step in the plan. */
   readonly remark?: string;
   /** The node for which the step writes a folder. */

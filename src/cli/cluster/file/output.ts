@@ -14,6 +14,7 @@ import {
 } from '../../production/production-directory.ts';
 import { type ClusterFile, hostPartOf } from './cluster-file.ts';
 import type { Founding } from './folders.ts';
+import type { Notes } from './machine-notes.ts';
 import type { Step } from './member-steps.ts';
 import { isDegraded, type Outage } from './outages.ts';
 
@@ -36,12 +37,14 @@ export function commandOf({ words }: Pick<Step, 'words'>): string {
   return `mq-raft ${words.map(shellWord).join(' ')}`;
 }
 
-export interface PlanView {
+export interface PlanView extends Notes {
   readonly cluster: string;
   readonly steps: readonly string[];
   readonly kept: readonly string[];
   readonly outages: readonly Outage[];
   readonly isDryRun: boolean;
+  /** Whose loss the file's cluster survives. */
+  readonly survival: string;
 }
 
 export function printPlan({ output, paint, print }: Invocation, plan: PlanView): void {
@@ -57,7 +60,9 @@ export function printPlan({ output, paint, print }: Invocation, plan: PlanView):
       : paint(`Plan for cluster ${cluster}:`, 'bold'),
     ...steps.map((step, at) => `  ${String(at + 1).padStart(width)}. ${step}`),
     ...(kept.length === 0 ? [] : [`Not in the file, and kept without --prune: ${kept.join(', ')}`]),
+    ...(steps.length === 0 ? [] : [`Afterwards: ${plan.survival}.`]),
     ...outageLines(outages),
+    ...noteLines(steps.length === 0 ? plan : { ...plan, stopLines: [] }),
   ];
   print(`${lines.join('\n')}\n`);
 }
@@ -80,9 +85,18 @@ function outageLines(outages: readonly Outage[]): readonly string[] {
   return [...outages.map(({ what }) => `warning: ${what}`), ...(hasNode ? [todo] : [])];
 }
 
+function noteLines({ warnings, stopLines }: Notes): readonly string[] {
+  const head =
+    'Brokers of retired groups still run. These lines stop them, and leave their directories:';
+  return [
+    ...warnings.map((what) => `warning: ${what}`),
+    ...(stopLines.length === 0 ? [] : [head, ...stopLines.map((line) => `  ${line}`)]),
+  ];
+}
+
 export function foundedText({ cluster, groups }: ClusterFile, founding: Founding): string {
   if (!founding.isNew)
-    return `To use ${founding.groups.join(', ')} for an existing topic, run \`mq-raft topic create TOPIC\` again, or \`mq-raft topic move\`.`;
+    return `To use ${founding.groups.join(', ')} for existing topics, run \`mq-raft topic create TOPIC\` again for each spread one, and \`mq-raft cluster rebalance\` for the fixed ones.`;
   const address = groups[0]?.nodes[0]?.raftAddress ?? '';
   const page = `https://${hostPartOf(address)}:${portsOfSlot(slotOf(address)).http}`;
   return `Save the secret of admin: it is shown once, and signs you in at ${page}\nFor further commands, run: mq-raft context use ${cluster}`;
@@ -108,7 +122,7 @@ export function printEnd(
   { output, paint, print }: Invocation,
   cluster: string,
   waits: readonly string[],
-  outages: readonly Outage[],
+  { outages, ...notes }: Notes & { readonly outages: readonly Outage[] },
 ): void {
   if (output === 'json') {
     print(
@@ -118,10 +132,13 @@ export function printEnd(
         state: waits.length === 0 ? 'done' : 'pending',
         waits,
         outages,
+        ...notes,
       }),
     );
   } else if (waits.length === 0)
-    print(`${[matchText('done', cluster, outages, paint), ...outageLines(outages)].join('\n')}\n`);
+    print(
+      `${[matchText('done', cluster, outages, paint), ...outageLines(outages), ...noteLines(notes)].join('\n')}\n`,
+    );
   else
     print(
       `${paint('under way', 'accent')}: waiting for ${waits.join('; ')}\nRerun the command to continue.\n`,

@@ -17,7 +17,7 @@ import {
 } from '../../../protocol/requests/sites.ts';
 import { ipOf } from '../../../protocol/security/address-range.ts';
 import { isDataDir } from '../../production/bootstrap.ts';
-import { countedGroups, countMaxOf } from '../../production/counted-groups.ts';
+import { countedGroups } from '../../production/counted-groups.ts';
 import { STATE_DIRECTORY } from '../../production/units.ts';
 import {
   type ClusterFile,
@@ -34,6 +34,7 @@ import { parseTopics } from './topics.ts';
 const SIZE_CHARACTERS_MAX = 256 * 1024;
 const VOTER_COUNT_MAX = 9;
 const WORD_RULE = '1 to 64 of A-Z a-z 0-9 _ -';
+const APART = 'put new broker groups into an entry with another name, such as more-a';
 const KEYS = [
   'cluster',
   'data-dir',
@@ -51,25 +52,26 @@ type Machines = ReadonlyMap<string, Location>;
 
 export type Parsed = { readonly file: ClusterFile } | { readonly problems: readonly LineProblem[] };
 
-export function parseClusterFile(text: string): Parsed {
+/** @param retired broker groups of the running cluster that a `count` skips */
+export function parseClusterFile(text: string, retired: readonly string[] = []): Parsed {
   if (text.length > SIZE_CHARACTERS_MAX)
     return { problems: [{ line: 1, what: `it has more than ${SIZE_CHARACTERS_MAX} characters` }] };
   const yaml = parseYaml(text, 'failsafe');
   const problems = [...yaml.errors];
   const top = { name: 'the file', line: 1, value: yaml.value, node: yaml.document.contents };
-  const file = problems.length > 0 ? null : fileOf(new Part(yaml, problems, top));
+  const file = problems.length > 0 ? null : fileOf(new Part(yaml, problems, top), retired);
   if (file !== null && problems.length === 0) return { file };
   return { problems: [...problems, ...yaml.suspects].sort((a, b) => a.line - b.line) };
 }
 
-function fileOf(top: Part): ClusterFile {
+function fileOf(top: Part, retired: readonly string[]): ClusterFile {
   const parts = top.fields(KEYS);
   const machines = machinesOf(parts.machines);
   const sites = sitesOf(parts.sites);
   const taken = new Map<string, number>();
   const groups = parts['broker-groups']
     .entries('broker-a: { count: 4, voters: ... }')
-    .flatMap((part) => groupsOf(part, machines, sites, taken));
+    .flatMap((part) => groupsOf(part, { machines, sites, taken, retired }));
   if (groups.length === 0) parts['broker-groups'].fail('broker-groups must name at least one');
   const dataDir = optional(parts['data-dir'], DATA_DIR_RULE, (at) =>
     isDataDir(at) ? at : undefined,
@@ -179,18 +181,21 @@ function nameServersOf(part: Part, machines: Machines, taken: Map<string, number
     .map(({ address, location }) => ({ address, region: location?.region ?? '' }));
 }
 
-function groupsOf(
-  part: Part,
-  machines: Machines,
-  sites: PolicyChange,
-  taken: Map<string, number>,
-): readonly FileGroup[] {
+interface Surroundings {
+  readonly machines: Machines;
+  readonly sites: PolicyChange;
+  readonly taken: Map<string, number>;
+  readonly retired: readonly string[];
+}
+
+function groupsOf(part: Part, around: Surroundings): readonly FileGroup[] {
+  const { machines, sites, taken } = around;
   const { name, line } = part;
   if (name === 'count' && part.isText)
     return part.fail('count belongs under the first broker group, beside its voters') ?? [];
   if (!BROKER_GROUP_NAME.test(name))
     part.fail(`the name of a broker group must be ${BROKER_GROUP_NAME_RULE}`);
-  const fields = part.fields(['voters', 'count', 'standbys', 'sites']);
+  const fields = part.fields(['voters', 'count', 'standbys', 'sites', 'shared-name']);
   const voters = fields.voters.entries('n1: 10.0.0.1');
   const nodesOf = (parts: readonly Part[], isStandby: boolean) =>
     parts.flatMap((node): FileNode | [] => {
@@ -218,25 +223,62 @@ function groupsOf(
     ...nodesOf(voters, false),
     ...nodesOf(fields.standbys.entries('s1: 10.1.0.1'), true),
   ];
-  const first = { name, line, nodes, sites: { ...sites, ...sitesOf(fields.sites) } };
+  const sharedName = optional(fields['shared-name'], 'a host name without a port', (text) =>
+    /^[a-z0-9][a-z0-9.-]{0,252}$/i.test(text) ? text : undefined,
+  );
+  const first = {
+    name,
+    line,
+    nodes,
+    sites: { ...sites, ...sitesOf(fields.sites) },
+    ...(sharedName && { sharedName }),
+  };
   if (!taken.has(name)) taken.set(name, line);
-  else part.fail(`${name} is one of the broker groups that line ${taken.get(name)} counts`);
-  return [first, ...furtherGroups(fields.count, first, taken)];
+  else
+    part.fail(`${name} is one of the broker groups that line ${taken.get(name)} counts; ${APART}`);
+  const groups = [first, ...furtherGroups(fields.count, first, around)];
+  if (sharedName !== undefined) checkSharedName(fields['shared-name'], groups, taken);
+  return groups;
+}
+
+/** A client that dials the name and a group's port must find that group on every machine. */
+function checkSharedName(
+  part: Part,
+  groups: readonly FileGroup[],
+  taken: Map<string, number>,
+): undefined {
+  for (const { name, nodes, sharedName } of groups) {
+    const [slot = 1, another] = new Set(nodes.map(({ raftAddress }) => slotOf(raftAddress)));
+    const address = `${sharedName}:${portsOfSlot(slot).grpc}`;
+    if (another !== undefined)
+      return part.fail(`shared-name needs the same port on all nodes of ${name}`);
+    if (taken.has(address))
+      return part.fail(
+        `${address} is used in line ${taken.get(address)} too; other machines need another name`,
+      );
+    taken.set(address, part.line);
+  }
+  return undefined;
 }
 
 /** Reports only the first mistake, because the groups after it would repeat it. */
-function furtherGroups(part: Part, first: FileGroup, taken: Map<string, number>) {
-  const countMax = countMaxOf(first);
+function furtherGroups(part: Part, first: FileGroup, { taken, retired }: Surroundings) {
+  const all = countedGroups(first, retired);
+  const countMax = all.length;
   const count = optional(part, `a number of broker groups from 1 to ${countMax}`, (text) =>
     /^[1-9]\d*$/.test(text) && Number(text) <= countMax ? Number(text) : undefined,
   );
-  const groups = countedGroups(first, count ?? 1).slice(1);
+  const groups = all.slice(1, count ?? 1).map((group) => ({ ...group, isDerived: true }));
   for (const { name, nodes } of groups) {
     if (!BROKER_GROUP_NAME.test(name) || nodes.some(({ nodeId }) => !wordOf(nodeId)))
       return part.fail(`count gives ${name} a name or node id of more than 64 characters`) ?? [];
     for (const key of [name, ...nodes.map(({ raftAddress }) => raftAddress)]) {
       if (taken.has(key))
-        return part.fail(`count needs ${key}, which line ${taken.get(key)} uses too`) ?? [];
+        return (
+          part.fail(
+            `count needs ${key}, which line ${taken.get(key)} uses too${key === name ? `; ${APART}` : ''}`,
+          ) ?? []
+        );
       taken.set(key, part.line);
     }
   }

@@ -12,6 +12,7 @@ import type { ClusterAccess } from './cluster-access.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import { type Drift, driftOf } from './drift.ts';
 import { type Folders, type Founding, NO_FOUNDING } from './folders.ts';
+import { NO_NOTES, notesOf } from './machine-notes.ts';
 import { addStep, type Step } from './member-steps.ts';
 import { isDegraded, outagesOf } from './outages.ts';
 import { commandOf, foundedText, printEnd, printInstall, problemsError } from './output.ts';
@@ -53,7 +54,7 @@ export class StepRunner {
 
   /** @param waitMs null: the run ends when no step can run now */
   async run(first: Survey, waitMs: number | null): Promise<number> {
-    const { access, file, invocation, path, prunes } = this.#job;
+    const { access, file, folders, invocation, path, prunes } = this.#job;
     const { clock } = invocation.environment;
     const deadlineAtMs = clock.monotonicMs() + (waitMs ?? 0);
     this.#deadlineAtMs = waitMs === null ? null : deadlineAtMs;
@@ -74,11 +75,14 @@ export class StepRunner {
         const outages = outagesOf(file, seen, drift, prunes);
         const isFinal = outages.length === 0 || ++outageCount >= OUTAGE_POLL_COUNT;
         if (isFinal) {
-          printEnd(invocation, file.cluster, [], outages);
+          printEnd(invocation, file.cluster, [], {
+            outages,
+            ...notesOf(file, seen, folders !== null),
+          });
           return isDegraded(outages) ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
         }
       } else if (clock.monotonicMs() >= deadlineAtMs) {
-        printEnd(invocation, file.cluster, waits, []);
+        printEnd(invocation, file.cluster, waits, { outages: [], ...NO_NOTES });
         return waitMs === null && this.#setback === null ? CLI_EXIT.ok : CLI_EXIT.pending;
       }
       const text = waits.length === 0 ? said : `waiting for ${waits.join('; ')}`;
@@ -102,6 +106,8 @@ export class StepRunner {
     }
     const exit = await this.#announce(drift);
     if (exit !== null || this.#setback !== null) return exit;
+    const begun = await this.#beginRetirements(drift);
+    if (begun !== CLI_EXIT.ok) return begun;
     const step = drift.steps.find(
       (each) => each.awaits === null && !this.#begun.has(commandOf(each)),
     );
@@ -110,6 +116,21 @@ export class StepRunner {
     const outcome = await this.#try([...wordsOf(step), ...this.#waitFlags(step)]);
     if (outcome !== null) this.#begun.add(commandOf(step));
     return outcome === CLI_EXIT.pending ? null : outcome;
+  }
+
+  /** One after the other, each would take queues of the one before, and add its own wait for retries. */
+  async #beginRetirements({ steps }: Drift): Promise<number | null> {
+    const all = steps.filter(({ kind, awaits }) => kind === 'retirement' && awaits === null);
+    if (all.length < 2 || this.#deadlineAtMs === null) return CLI_EXIT.ok;
+    for (const step of all) {
+      const words = [...this.#job.wordsOf(step), '--no-wait'];
+      if (this.#begun.has(commandOf({ words }))) continue;
+      this.#job.invocation.note(`running ${commandOf(step)} --no-wait`);
+      const exit = await this.#try(words);
+      if (exit !== CLI_EXIT.ok) return exit;
+      this.#begun.add(commandOf({ words }));
+    }
+    return CLI_EXIT.ok;
   }
 
   /** A step waits no longer than `apply` itself. */

@@ -1,9 +1,16 @@
 /** The running cluster, as far as a cluster file describes it. */
 
+import { machineOf } from '../../../base/machine.ts';
 import { mapBounded } from '../../../base/map-bounded.ts';
 import { GroupUnclear } from '../../../client/admin-client.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
-import { type NameServerReport, NoNodesKnown } from '../../../client/node-directory.ts';
+import type { MachineSize } from '../../../client/machine-risks.ts';
+import {
+  type KnownGroup,
+  type KnownNode,
+  type NameServerReport,
+  NoNodesKnown,
+} from '../../../client/node-directory.ts';
 import { AdminError, type AdminQuestion, isAdminAnswerTo } from '../../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../../protocol/admin/admin-report.ts';
 import { BrokerError } from '../../../protocol/broker-api.ts';
@@ -28,6 +35,11 @@ export interface RunningGroup {
   readonly topics: ReadonlyMap<string, AllTopicSettings>;
   /** The broker group has the catalogue, or follows it, or is the only broker group. */
   readonly hasJoined: boolean;
+  readonly isLeaving: boolean;
+  /** The members as the name servers know them. */
+  readonly registered: readonly KnownNode[];
+  /** By machine. */
+  readonly sizes: ReadonlyMap<string, MachineSize>;
   readonly archive?: ArchiveLag | undefined;
 }
 
@@ -35,6 +47,8 @@ export interface Survey {
   readonly groups: readonly RunningGroup[];
   /** The broker groups that the name servers know, and that gave no answer. */
   readonly silent: ReadonlyMap<string, Error>;
+  /** With their nodes that are still registered. */
+  readonly retired: ReadonlyMap<string, readonly KnownNode[]>;
   readonly nameServers: readonly NameServerReport[];
   /** Set if no broker was found. */
   readonly absence: NoNodesKnown | null;
@@ -43,17 +57,19 @@ export interface Survey {
 export async function survey(invocation: Invocation): Promise<Survey> {
   const { directory } = invocation.admin();
   const silent = new Map<string, Error>();
-  let names: readonly string[];
+  let known: readonly KnownGroup[];
+  let retired: Survey['retired'];
   try {
-    names = await directory.names();
+    [known, retired] = await Promise.all([directory.wholeCluster(), directory.retired()]);
   } catch (error) {
     if (!(error instanceof NoNodesKnown)) throw error;
-    return { groups: [], silent, nameServers: directory.nameServerReports, absence: error };
+    const nameServers = directory.nameServerReports;
+    return { groups: [], silent, retired: new Map(), nameServers, absence: error };
   }
   const nameServers = directory.nameServerReports;
-  const groups = await mapBounded(names, GROUPS_AT_ONCE_MAX, async (name) => {
+  const groups = await mapBounded(known, GROUPS_AT_ONCE_MAX, async (each) => {
     try {
-      return [await surveyGroup(invocation, name, names.length)];
+      return [await surveyGroup(invocation, each, known.length)];
     } catch (error) {
       const isExpected =
         error instanceof AdminError ||
@@ -61,16 +77,20 @@ export async function survey(invocation: Invocation): Promise<Survey> {
         error instanceof GroupUnclear ||
         error instanceof NoNodesKnown;
       if (!isExpected) throw error;
-      silent.set(name, error);
+      silent.set(each.group, error);
       return [];
     }
   });
-  return { groups: groups.flat(), silent, nameServers, absence: null };
+  return { groups: groups.flat(), silent, retired, nameServers, absence: null };
+}
+
+function nodeOf({ nodeId, raftAddress: raft }: MembersReport['members'][number]): KnownNode {
+  return { nodeId, raft, grpc: null, http: null };
 }
 
 async function surveyGroup(
   invocation: Invocation,
-  name: string,
+  { group: name, nodes }: KnownGroup,
   groupCount: number,
 ): Promise<RunningGroup> {
   const { signal, timeoutMs } = invocation;
@@ -82,12 +102,6 @@ async function surveyGroup(
   };
   const { report } = await ask({ kind: 'members' });
   const joined = report.members.filter(({ isJoining }) => !isJoining);
-  const nodeOf = ({ nodeId, raftAddress: raft }: (typeof joined)[number]) => ({
-    nodeId,
-    raft,
-    grpc: null,
-    http: null,
-  });
   const healths = await Promise.all(
     joined.filter(({ isLive }) => isLive).map((member) => admin.nodeHealth(nodeOf(member), signal)),
   );
@@ -95,8 +109,14 @@ async function surveyGroup(
   const catchups = await Promise.all(
     learners.map(({ nodeId }) => ask({ kind: 'catchup', nodeId })),
   );
-  const leader = joined.find(({ nodeId }) => nodeId === report.answeredBy);
-  const status = leader && (await client.askNode(nodeOf(leader), { kind: 'status' }, signal));
+  const statuses = await Promise.all(
+    joined
+      .filter(({ isLive, nodeId }) => isLive || nodeId === report.answeredBy)
+      .map(async (member) => {
+        return { member, said: await client.askNode(nodeOf(member), { kind: 'status' }, signal) };
+      }),
+  );
+  const status = statuses.find(({ member }) => member.nodeId === report.answeredBy)?.said;
   if (status instanceof BrokerError) throw status;
   const hasSettings = report.featureLevel >= LEVEL_OF.settings;
   const listed = hasSettings
@@ -126,5 +146,13 @@ async function surveyGroup(
     settings: listed?.settings.filter(({ topic }) => topic === '') ?? [],
     topics: new Map(topics.map((each) => [each.topic, each])),
     hasJoined,
+    isLeaving: !!catalogue?.brokerGroups.find((each) => each.brokerGroup === name)?.isLeaving,
+    registered: nodes.filter((node) => joined.some(({ nodeId }) => nodeId === node.nodeId)),
+    sizes: new Map(
+      statuses.flatMap(({ member, said }) => {
+        const size = said instanceof BrokerError ? undefined : said.status.machine;
+        return size === undefined ? [] : [[machineOf(member.raftAddress), size]];
+      }),
+    ),
   };
 }
