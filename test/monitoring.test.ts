@@ -14,7 +14,7 @@ const read = (path: string): string => readFileSync(path, 'utf8');
 const METRIC = /\b(?:mqraft|rocketmq)_[a-z_]+/g;
 
 interface Rules {
-  readonly groups: readonly { readonly rules: readonly { alert: string; expr: string }[] }[];
+  readonly groups: readonly { readonly rules: readonly { alert?: string; expr: string }[] }[];
 }
 interface Dashboard {
   readonly panels: readonly { readonly targets: readonly { readonly expr: string }[] }[];
@@ -42,7 +42,7 @@ test('every metric that is asked for is served', () => {
 test('the page says what to do about each alert', () => {
   const page = read('docs/operations/monitoring.md');
   const firstCells = (page.match(/^\|[^|]+/gm) ?? []).join();
-  const missing = alerts.filter(({ alert }) => !firstCells.includes(`\`${alert}\``));
+  const missing = alerts.filter(({ alert }) => alert && !firstCells.includes(`\`${alert}\``));
   deepEqual(missing, []);
 });
 

@@ -276,3 +276,85 @@ tests:
             exp_annotations:
               summary: The archive of the group of n1 is behind
               description: Nothing expires until it has caught up, so the disks fill. Read the log of `mq-raft archive run`.
+
+  - name: a dead machine with two brokers is one alert, and so is a full disk
+    interval: 1m
+    input_series:
+      - series: mqraft_machine_info{instance="a1", cluster="c", machine="m1", device="7"}
+        values: "1x30"
+      - series: mqraft_machine_info{instance="a3", cluster="c", machine="m3", device="7"}
+        values: "1 stale"
+      - series: up{instance="a3", job="mq-raft"}
+        values: "1 0x29"
+      - series: mqraft_raft_role{instance="a1", role="leader"}
+        values: "1x30"
+      - series: mqraft_raft_peers{instance="a1"}
+        values: "2x30"
+      - series: mqraft_raft_connected_peers{instance="a1"}
+        values: "2 1x29"
+      - series: mqraft_raft_peer_connected{instance="a1", cluster="c", machine="m2", peer="a2", role="voter"}
+        values: "1x30"
+      - series: mqraft_raft_peer_connected{instance="a1", cluster="c", machine="m3", peer="a3", role="voter"}
+        values: "1 0x29"
+      - series: mqraft_raft_peer_connected{instance="a1", cluster="c", machine="m4", peer="a4", role="standby"}
+        values: "1x20 0x9"
+      - series: mqraft_standby_connected{instance="a1", peer="a4", region="west"}
+        values: "1x20 0x9"
+      - series: mqraft_raft_peer_lag_bytes{instance="a1", peer="a3"}
+        values: "1000000000x30"
+      - series: mqraft_disk_room{instance="a1", level="full"}
+        values: "0x20 1x9"
+      - series: mqraft_machine_info{instance="b1", cluster="c", machine="m1", device="7"}
+        values: "1x30"
+      - series: mqraft_machine_info{instance="b3", cluster="c", machine="m3", device="7"}
+        values: "1 stale"
+      - series: up{instance="b3", job="mq-raft"}
+        values: "1 0x29"
+      - series: mqraft_raft_role{instance="b1", role="leader"}
+        values: "1x30"
+      - series: mqraft_raft_peers{instance="b1"}
+        values: "2x30"
+      - series: mqraft_raft_connected_peers{instance="b1"}
+        values: "2 1x19 0x9"
+      - series: mqraft_raft_peer_connected{instance="b1", cluster="c", machine="m2", peer="b2", role="voter"}
+        values: "1x20 0x9"
+      - series: mqraft_raft_peer_connected{instance="b1", cluster="c", machine="m3", peer="b3", role="voter"}
+        values: "1 0x29"
+      - series: mqraft_raft_peer_connected{instance="b1", cluster="c", machine="m4", peer="b4", role="standby"}
+        values: "1x20 0x9"
+      - series: mqraft_standby_connected{instance="b1", peer="b4", region="west"}
+        values: "1x20 0x9"
+      - series: mqraft_raft_peer_lag_bytes{instance="b1", peer="b3"}
+        values: "1000000000x30"
+      - series: mqraft_disk_room{instance="b1", level="full"}
+        values: "0x20 1x9"
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: MqRaftMachineDown
+        exp_alerts: &machine
+          - exp_labels: { severity: critical, cluster: c, machine: m3 }
+            exp_annotations:
+              summary: Machine m3 is down
+              description: "Stop no other machine. Bring it back, or run `mq-raft machine replace m3 NEW`."
+      - { eval_time: 15m, alertname: MqRaftNoNodeToSpare }
+      - { eval_time: 15m, alertname: MqRaftNodeMissing }
+      - { eval_time: 15m, alertname: MqRaftNodeNotScraped }
+      - { eval_time: 15m, alertname: MqRaftReplicaBehind }
+      # Then a lone broker dies, a standby machine dies, and a disk fills.
+      - { eval_time: 29m, alertname: MqRaftMachineDown, exp_alerts: *machine }
+      - eval_time: 29m
+        alertname: MqRaftNodeMissing
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: b1 }
+            exp_annotations: { summary: 2 node(s) do not answer the leader b1 }
+      - { eval_time: 29m, alertname: MqRaftStandbyMissing }
+      - eval_time: 29m
+        alertname: MqRaftStandbyMachineDown
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, machine: m4 }
+            exp_annotations: { summary: "Machine m4 is down, with its standbys" }
+      - eval_time: 29m
+        alertname: MqRaftDiskFull
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: c, machine: m1, device: "7" }
+            exp_annotations: { summary: "A disk of m1 is full, so its leaders refuse messages" }

@@ -3,6 +3,31 @@
 groups:
   - name: mq-raft-safety
     rules:
+      # No broker is connected to the machine, and none of its brokers answers Prometheus.
+      - record: mqraft:machine_down
+        expr: |
+          max by (cluster, machine) (mqraft_raft_peer_connected) == 0
+            unless on (cluster, machine) mqraft_machine_info
+      # Other rules leave out these peers, so that one machine is one alert.
+      - record: mqraft:peer_on_machine_down
+        expr: mqraft_raft_peer_connected and on (cluster, machine) mqraft:machine_down
+      - record: mqraft:other_missing_peers
+        expr: |
+          mqraft_raft_peers - mqraft_raft_connected_peers
+            - on (instance) count by (instance) (mqraft:peer_on_machine_down{role="voter"})
+      - alert: MqRaftMachineDown
+        expr: count by (cluster, machine) (mqraft:peer_on_machine_down{role="voter"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Machine {{ $labels.machine }} is down
+          description: "Stop no other machine. Bring it back, or run `mq-raft machine replace {{ $labels.machine }} NEW`."
+      - alert: MqRaftStandbyMachineDown
+        expr: mqraft:machine_down unless on (cluster, machine) mqraft:peer_on_machine_down{role="voter"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Machine {{ $labels.machine }} is down, with its standbys
       # Brokers that are down have no series, so no other rule fires.
       - alert: MqRaftAllDown
         expr: absent(mqraft_build_info)
@@ -20,7 +45,9 @@ groups:
         annotations:
           summary: No node of broker group {{ $labels.group }} answers Prometheus
       - alert: MqRaftNodeNotScraped
-        expr: up{job=~".*mq-raft.*"} == 0
+        expr: |
+          up{job=~".*mq-raft.*"} == 0
+            unless on (instance) (max_over_time(mqraft_machine_info[1d]) and on (cluster, machine) mqraft:machine_down)
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -47,19 +74,23 @@ groups:
           mqraft_raft_peers > 0
             and on (instance) mqraft_raft_connected_peers * 2 <= mqraft_raft_peers
             and on (instance) mqraft_raft_role{role="leader"} == 1
+            unless on (instance) mqraft:other_missing_peers == 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: The broker group of {{ $labels.instance }} stops if one more node fails
           description: "`mq-raft check` says which node to bring back or to replace."
       - alert: MqRaftNodeMissing
-        expr: (mqraft_raft_peers - mqraft_raft_connected_peers) > 0 and on (instance) mqraft_raft_role{role="leader"} == 1
+        expr: |
+          (mqraft_raft_peers - mqraft_raft_connected_peers) > 0
+            and on (instance) mqraft_raft_role{role="leader"} == 1
+            unless on (instance) mqraft:other_missing_peers == 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} node(s) do not answer the leader {{ $labels.instance }}"
       - alert: MqRaftReplicaBehind
-        expr: mqraft_raft_peer_lag_bytes > 256 * 1024 * 1024
+        expr: mqraft_raft_peer_lag_bytes > 256 * 1024 * 1024 unless on (instance, peer) mqraft:peer_on_machine_down
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -77,17 +108,24 @@ groups:
 
   - name: mq-raft-disk
     rules:
+      # One alert for each disk. Brokers before 0.6.0 do not name theirs, and get one each.
       - alert: MqRaftDiskFull
-        expr: mqraft_disk_room{level="full"} == 1
+        expr: |
+          count by (cluster, machine, device) (mqraft_machine_info and on (instance) mqraft_disk_room{level="full"} == 1)
+            or (mqraft_disk_room{level="full"} == 1 unless on (instance) mqraft_machine_info)
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has no room and refuses messages as leader"
-      - alert: MqRaftDiskFillsUp
+          summary: A disk of {{ or $labels.machine $labels.instance }} is full, so its leaders refuse messages
+      - record: mqraft:disk_fills_up
         expr: predict_linear(mqraft_disk_free_bytes[6h], 86400) < mqraft_disk_reserve_bytes
+      - alert: MqRaftDiskFillsUp
+        expr: |
+          count by (cluster, machine, device) (mqraft_machine_info and on (instance) mqraft:disk_fills_up)
+            or (mqraft:disk_fills_up unless on (instance) mqraft_machine_info)
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: The disk of {{ $labels.instance }} is full within a day if this goes on
+          summary: The disk of {{ or $labels.machine $labels.instance }} is full within a day if this goes on
       - alert: MqRaftDiskStuck
         expr: mqraft_oldest_pending_write_seconds > 5
         for: 15s
@@ -191,7 +229,7 @@ groups:
   - name: mq-raft-standby
     rules:
       - alert: MqRaftStandbyMissing
-        expr: mqraft_standby_connected == 0
+        expr: mqraft_standby_connected == 0 unless on (instance, peer) mqraft:peer_on_machine_down
         for: 5m
         labels: { severity: warning }
         annotations:

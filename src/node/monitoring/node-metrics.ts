@@ -28,6 +28,7 @@ import { writeArchive } from './archive-metrics.ts';
 import { writeCapacity } from './capacity-metrics.ts';
 import type { NodeView } from './health.ts';
 import { writeHistory } from './history-metrics.ts';
+import { writeMachines } from './machine-metrics.ts';
 import {
   type MessagingMetrics,
   writeCalls,
@@ -101,7 +102,9 @@ export class NodeMetrics {
     this.#writeLog(text, status);
     this.#writeSnapshots(text, this.#sources.snapshots(), status);
     this.#writeDisk(text);
-    this.#writeRoom(text, this.#sources.diskRoom());
+    const room = this.#sources.diskRoom();
+    this.#writeRoom(text, room);
+    writeMachines(text, status, room?.device);
     const integrity = this.#sources.integrity();
     this.#writeIntegrity(text, integrity);
     writeTasks(text, integrity.tasks ?? [], false);
