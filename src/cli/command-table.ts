@@ -11,6 +11,7 @@ const COMMANDS: Record<string, Record<string, () => Promise<AddCommand>>> = {
   'Membership and operations:': {
     member: async () => (await import('./member/member.ts')).addMemberCommand,
     node: async () => (await import('./node/node.ts')).addNodeCommand,
+    machine: async () => (await import('./machine/machine.ts')).addMachineCommand,
     cluster: async () => (await import('./cluster/cluster.ts')).addClusterCommand,
     site: async () => (await import('./site/site.ts')).addSiteCommand,
     catalogue: async () => (await import('./catalogue/catalogue.ts')).addCatalogueCommand,

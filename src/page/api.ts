@@ -10,6 +10,7 @@ import type { ClusterAccount, ClusterLosses } from '../client/cluster-account.ts
 import type { ClusterAudit } from '../client/cluster-audit.ts';
 import type { ClusterStatus } from '../client/cluster-status.ts';
 import type { Located } from '../client/every-group.ts';
+import type { MachineStatus } from '../client/machines.ts';
 import type { NodeState } from '../client/node-state.ts';
 import type { MessageTrace } from '../client/read-trace.ts';
 import type { AdminChange, AdminResponse } from '../protocol/admin/admin.ts';
@@ -122,7 +123,11 @@ export interface Session {
   readonly maySignOut: boolean;
 }
 
+export type { MachineStatus };
+
 export interface Overview {
+  /** Empty if machines would add nothing to the nodes. */
+  readonly machines: readonly MachineStatus[];
   readonly groups: readonly BrokerGroupView[];
   readonly nameServers: ClusterStatus['nameServers'];
 }

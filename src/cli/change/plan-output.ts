@@ -122,7 +122,10 @@ function toleranceStyle(tolerates: number): Style {
   return tolerates <= 0 ? 'bad' : 'dim';
 }
 
-export function checksText(checks: readonly Check[], columns: number, paint: Paint): string {
+/** A check whose subject may also be a machine or broker groups. */
+export type Finding = Omit<Check, 'subject'> & { readonly subject: string | null };
+
+export function checksText(checks: readonly Finding[], columns: number, paint: Paint): string {
   const count = (verdict: Check['verdict']) =>
     checks.filter((each) => each.verdict === verdict).length;
   const [failed, warnings] = [count('failed'), count('warning')];
@@ -137,7 +140,7 @@ export function checksText(checks: readonly Check[], columns: number, paint: Pai
 }
 
 /** The observed value, the required value and the remedy. */
-export function checkLines(check: Check, columns: number, paint: Paint): string[] {
+export function checkLines(check: Finding, columns: number, paint: Paint): string[] {
   const { id, verdict, subject, observed, limit, remedy } = check;
   const word = { ok: 'ok', warning: 'review', failed: 'FAILED' }[verdict];
   const style = { ok: 'good', warning: 'accent', failed: 'bad' } as const;
@@ -195,7 +198,7 @@ function planJson({ hash, configIndex, action, steps }: Plan): object {
   };
 }
 
-export function checkJson({ id, verdict, subject, observed, limit, remedy }: Check): object {
+export function checkJson({ id, verdict, subject, observed, limit, remedy }: Finding): object {
   return { id, verdict, subject, observed, limit, remedy };
 }
 

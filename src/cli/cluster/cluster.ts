@@ -1,19 +1,17 @@
 /** `mq-raft cluster`: commands for a whole broker group. */
 
 import { type Command, Option } from 'commander';
-import { allChecksOf, type CheckReport } from '../../protocol/admin/admin-report.ts';
 import { addStaleOption, askGroup, type StaleFlag } from '../change/admin-question.ts';
 import { runChange } from '../change/change.ts';
 import { changeEachGroup } from '../change/change-each-group.ts';
-import { addChangeOptions, brokerGroupOption, type ChangeFlags } from '../change/change-options.ts';
-import { forEachGroup, inEachGroup } from '../invocation/each-group.ts';
+import { addChangeOptions, type ChangeFlags } from '../change/change-options.ts';
+import { inEachGroup } from '../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { groupFlag, type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
 import type { RunCli } from '../support/support-files.ts';
-import { contextChecks } from './context-check.ts';
+import { checkVerb } from './check.ts';
 import { declareLostVerb } from './declare-lost.ts';
-import { checkReportJson, checkReportText } from './doctor-output.ts';
 import { applyVerb } from './file/apply.ts';
 import { exportVerb } from './file/export.ts';
 import { initVerb } from './init.ts';
@@ -28,21 +26,6 @@ import { addVerifyCommand } from './verify.ts';
 const EVENTS_COUNT_DEFAULT = 50;
 const EVENTS_COUNT_MAX = 1000;
 const LEVEL_MAX = 65_535;
-
-const check: Verb = {
-  name: 'check',
-  short: 'check',
-  description: 'check quorum margin, copies, zones, disks, clocks, versions, repairs',
-  help: `Exit code 8 when a check has failed.
-
-Examples:
-  mq-raft cluster check
-  mq-raft check -o json | jq '.checks[] | select(.verdict != "ok")'`,
-  build: (command, run) =>
-    void command
-      .addOption(brokerGroupOption())
-      .action((_options, self: Command) => forEachGroup(run)(self, showCheck)),
-};
 
 interface EventsOptions extends StaleFlag {
   readonly since: number;
@@ -178,7 +161,7 @@ export function addClusterCommand(program: Command, run: Run, runCli: RunCli): r
     applyVerb(runCli),
     exportVerb,
     initVerb,
-    check,
+    checkVerb,
     events,
     features,
     requireVerb,
@@ -194,29 +177,6 @@ export function addClusterCommand(program: Command, run: Run, runCli: RunCli): r
   const cluster = added.find((command) => command.name() === 'cluster');
   if (cluster !== undefined) addVerifyCommand(cluster, run);
   return added;
-}
-
-async function showCheck(invocation: Invocation): Promise<CliExit> {
-  const { environment, output, paint, print } = invocation;
-  const report = await withContextChecks(
-    invocation,
-    (await askGroup(invocation, { kind: 'check' })).report,
-  );
-  const { columns } = environment.stdout;
-  print(output === 'json' ? checkReportJson(report) : checkReportText(report, columns, paint));
-  const isHealthy = allChecksOf(report).every(({ verdict }) => verdict !== 'failed');
-  return isHealthy ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
-}
-
-async function withContextChecks(
-  invocation: Invocation,
-  report: CheckReport,
-): Promise<CheckReport> {
-  const [{ context }, { preparations }] = [invocation, report];
-  if (context === null || preparations === undefined) return report;
-  const { report: members } = await askGroup(invocation, { kind: 'members' });
-  const checks = [...preparations.checks, ...contextChecks(context, report, members)];
-  return { ...report, preparations: { checks } };
 }
 
 async function showEvents(invocation: Invocation, options: EventsOptions): Promise<CliExit> {

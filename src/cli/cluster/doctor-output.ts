@@ -6,7 +6,7 @@ import {
   type MemberHealth,
   type NodeHealth,
 } from '../../protocol/admin/admin-report.ts';
-import { checkJson, checkLines, checksText } from '../change/plan-output.ts';
+import { checkJson, checkLines, checksText, type Finding } from '../change/plan-output.ts';
 import { zoneText } from '../member/members-output.ts';
 import { jsonLine } from '../output/json.ts';
 import { sizeText } from '../output/log-words.ts';
@@ -32,15 +32,20 @@ const COLUMNS: readonly Column[] = [
   { title: 'version', align: 'left' },
 ];
 
-export function checkReportText(report: CheckReport, columns: number, paint: Paint): string {
-  const { members, repeatsCheck } = report;
-  // This check has advice even when it passes.
-  const advice =
-    repeatsCheck?.verdict === 'ok'
-      ? `${checkLines(repeatsCheck, columns, paint).join('\n')}\n`
-      : '';
-  const checks = allChecksOf(report);
-  return `${healthLines(members, columns, paint).join('\n')}\n\n${checksText(checks, columns, paint)}${advice}`;
+export function checkReportText(
+  report: CheckReport,
+  ofMachines: readonly Finding[],
+  columns: number,
+  paint: Paint,
+): string {
+  const checks = checksText([...allChecksOf(report), ...ofMachines], columns, paint);
+  return `${healthLines(report.members, columns, paint).join('\n')}\n\n${checks}${adviceText(report, columns, paint)}`;
+}
+
+/** This check has advice even when it passes. */
+export function adviceText({ repeatsCheck }: CheckReport, columns: number, paint: Paint): string {
+  if (repeatsCheck?.verdict !== 'ok') return '';
+  return `${checkLines(repeatsCheck, columns, paint).join('\n')}\n`;
 }
 
 export function healthLines(
@@ -108,13 +113,14 @@ function msText(ms: number | null): string {
   return ms === null ? '-' : durationText(ms);
 }
 
-export function checkReportJson(report: CheckReport): string {
+export function checkReportJson(report: CheckReport, ofMachines: readonly Finding[]): string {
   const checks = allChecksOf(report);
   const isHealthy = checks.every(({ verdict }) => verdict !== 'failed');
   return jsonLine({
     kind: 'check',
     healthy: isHealthy,
     checks: checks.map(checkJson),
+    machineChecks: ofMachines.map(checkJson),
     nodes: report.members.map(memberHealthJson),
   });
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { aMembersReport } from '../../../test/cli/memory-group.ts';
 import { NodeId } from '../../base/units.ts';
-import { missingWithout, nextToRestart } from './restart-order.ts';
+import { type GroupProgress, missingWithout, nextRound } from './restart-order.ts';
 
 const IDS = ['n1', 'n2', 'n3'].map(NodeId);
 const SINCE_MS = 1_000;
@@ -12,6 +12,11 @@ const group = fc.record({
   drained: fc.subarray(IDS),
   started: fc.tuple(...IDS.map(() => fc.option(fc.nat(2_000)))),
 });
+
+function nextToRestart(report: GroupProgress['report'], startedAt: GroupProgress['startedAt']) {
+  const scope = { sinceMs: SINCE_MS, machine: null, isMachineWide: false };
+  return nextRound([{ report, startedAt }], scope)?.members[0]?.[0]?.nodeId ?? null;
+}
 
 function next({
   leader,
@@ -24,7 +29,7 @@ function next({
     isDrained: drained.includes(member.nodeId),
   }));
   const startedAt = (nodeId: NodeId) => started[IDS.indexOf(nodeId)] ?? null;
-  return nextToRestart({ ...all, members }, startedAt, SINCE_MS);
+  return nextToRestart({ ...all, members }, startedAt);
 }
 
 test('following the order restarts each node once, the leader last', () => {
@@ -61,7 +66,7 @@ test('a voter may be away exactly when a majority is live without it', () => {
         isLive: live.includes(member.nodeId),
       }));
       const mayGo = live.filter((id) => id !== away).length >= 2;
-      equal(missingWithout({ ...all, members }, away) === null, mayGo);
+      equal(missingWithout({ ...all, members }, [away]) === null, mayGo);
     }),
   );
 });
@@ -70,7 +75,7 @@ test('a group of one cannot do without its voter', () => {
   const [n1] = IDS as [NodeId];
   const { members } = aMembersReport();
   equal(
-    missingWithout({ voters: [n1], members }, n1),
+    missingWithout({ voters: [n1], outgoing: [], members }, [n1]),
     'without n1, 1 of {n1} must be live, and none is',
   );
 });
@@ -80,13 +85,14 @@ test('standbys that answer come first, and a silent one is left out', () => {
   const standbys = ['s1', 's2'].map((id) => ({
     ...all.members[0]!,
     nodeId: NodeId(id),
+    raftAddress: `${id}:10912`,
     isStandby: true,
   }));
   const report = { ...all, members: [...all.members, ...standbys] };
   const started = new Map<string, number>([...IDS, 's2'].map((id) => [id, 0]));
   const order: string[] = [];
   for (;;) {
-    const nodeId = nextToRestart(report, (id) => started.get(id) ?? null, SINCE_MS);
+    const nodeId = nextToRestart(report, (id) => started.get(id) ?? null);
     if (nodeId === null) break;
     order.push(nodeId);
     started.set(nodeId, SINCE_MS);

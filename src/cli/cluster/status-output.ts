@@ -4,6 +4,7 @@ import { type TaskReport, taskText } from '../../base/task-progress.ts';
 import type { ClusterStatus, GroupStatus, MemberStatus } from '../../client/cluster-status.ts';
 import { NO_NODE_REGISTERED } from '../../client/every-node.ts';
 import { failuresSurvived } from '../../client/failures-survived.ts';
+import type { MachineStatus } from '../../client/machines.ts';
 import { lagOf, leaderOf, type NodeState, shownState, stateOf } from '../../client/node-state.ts';
 import { sitesStatusOf } from '../../client/sites-status.ts';
 import type { MembersReport } from '../../protocol/admin/admin-report.ts';
@@ -32,7 +33,15 @@ import {
   plural,
   printable,
 } from '../output/text.ts';
+import { lossLines, machineJson, machineLines } from './machines/machines-output.ts';
 import { standbyJson, standbyLines } from './standby-output.ts';
+
+export interface Seen {
+  readonly status: ClusterStatus;
+  /** In the order of the broker groups. */
+  readonly reports: readonly (MembersReport | null)[];
+  readonly machines: readonly MachineStatus[];
+}
 
 export function isHealthy({ groups }: ClusterStatus): boolean {
   return groups.every((group) => group.leader !== null && !sitesStatusOf(group)?.stall);
@@ -61,8 +70,7 @@ const REQUIRES_LABEL_AT = 12;
 const DISPENSABLE = ['fsync p99'];
 
 export function statusText(
-  { groups, nameServers }: ClusterStatus,
-  reports: readonly (MembersReport | null)[],
+  { status: { groups, nameServers }, reports, machines }: Seen,
   columns: number,
   paint: Paint,
 ): string {
@@ -70,14 +78,40 @@ export function statusText(
     ...groupLines(group, reports[at] ?? null, columns, paint),
     '',
   ]);
-  if (nameServers.length > 0) {
-    const seen = nameServers.map(
-      ({ address, isReachable }) =>
-        `${address} ${isReachable ? paint('ok', 'good') : paint('no answer', 'bad')}`,
+  if (machines.length > 0) {
+    lines.push(
+      ...machineLines(machines, columns, paint),
+      ...lossLines(machines, columns, paint),
+      '',
     );
-    lines.push(`name servers  ${seen.join(', ')}`);
   }
+  lines.push(...nameServerLines(nameServers, paint));
   return `${lines.join('\n').trimEnd()}\n`;
+}
+
+export function nameServerLines(all: ClusterStatus['nameServers'], paint: Paint): string[] {
+  const seen = all.map(
+    ({ address, isReachable }) =>
+      `${address} ${isReachable ? paint('ok', 'good') : paint('no answer', 'bad')}`,
+  );
+  return seen.length === 0 ? [] : [`name servers  ${seen.join(', ')}`];
+}
+
+/** A new broker group refuses every user until it has copied them. */
+export function isJoining({ leader, nodes }: GroupStatus): boolean {
+  return leader === null && nodes.some(({ reason }) => reason?.code === 'noUsersYet');
+}
+
+/** What stands below the table of a broker group's nodes. */
+export function remarkLines(group: GroupStatus, columns: number, paint: Paint): readonly string[] {
+  const parkedCount = leaderOf(group)?.transactions?.parkedCount ?? 0;
+  return [
+    ...group.nodes.flatMap(activityLines),
+    ...group.nodes.flatMap((node) => integrityLines(node, paint)),
+    ...(parkedCount > 0 ? [paint(`  ${parkedText(parkedCount)}`, 'bad')] : []),
+    ...exposureLines(group),
+    ...historyLines(group, columns).map((line) => paint(line, 'bad')),
+  ];
 }
 
 function groupLines(
@@ -92,20 +126,11 @@ function groupLines(
     leader === null
       ? paint('no leader: nothing can be sent or received', 'bad')
       : `leader ${leader.nodeId} in term ${leader.term}`;
-  const errors = [
-    ...group.nodes.flatMap(activityLines),
-    ...group.nodes.flatMap((node) => integrityLines(node, paint)),
-  ];
-  const parkedCount = leader?.transactions?.parkedCount ?? 0;
-  if (parkedCount > 0) errors.push(paint(`  ${parkedText(parkedCount)}`, 'bad'));
-  errors.push(
-    ...exposureLines(group),
-    ...historyLines(group, columns).map((line) => paint(line, 'bad')),
-  );
+  const errors = remarkLines(group, columns, paint);
   const title =
     group.group === '' ? 'broker group unknown' : `broker group ${group.group} of ${group.cluster}`;
   if (rows.length === 0) return [`${title}, ${paint(NO_NODE_REGISTERED, 'bad')}`];
-  if (group.nodes.some(({ reason }) => reason?.code === 'noUsersYet') && leader === null)
+  if (isJoining(group))
     return [
       `${title}, ${paint('joining the cluster', 'accent')}: it serves once all its nodes run`,
     ];
@@ -271,10 +296,7 @@ function stateText(state: NodeState, report: NodeReport | null): string {
   return install.phase === 'missing' ? 'needs a snapshot' : `${state}, ${install.phase}`;
 }
 
-export function statusJson(
-  { groups, nameServers }: ClusterStatus,
-  reports: readonly (MembersReport | null)[],
-): string {
+export function statusJson({ status: { groups, nameServers }, reports, machines }: Seen): string {
   return jsonLine({
     kind: 'status',
     groups: groups.map((group, at) => {
@@ -292,6 +314,7 @@ export function statusJson(
         nodes: group.nodes.map((node) => nodeJson(node, leader)),
       };
     }),
+    machines: machines.map(machineJson),
     nameServers: nameServers.map(({ address, isReachable }) => ({
       address,
       reachable: isReachable,

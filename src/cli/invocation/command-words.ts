@@ -19,6 +19,8 @@ const isKnown = (name: string): name is keyof NodeWords => ['node', 'host', 'gro
 export interface NodeCommand {
   /** The command as it was given. */
   readonly text: string;
+  /** It names no node or broker group, and so runs once for a machine. */
+  readonly isForMachine: boolean;
   for(node: NodeWords): readonly string[];
 }
 
@@ -36,11 +38,12 @@ export function parseCommand(text: string): NodeCommand {
   if (places.length === 0) {
     throw usageError(
       '--command has no placeholder, so it would be the same for every node',
-      "for example --command 'ssh {host} systemctl restart mq-raft'",
+      "for example --command 'ssh {host} systemctl restart mq-raft-brokers.target'",
     );
   }
   return {
     text,
+    isForMachine: places.every((name) => name === 'host'),
     for: (node) =>
       words.map((word) => word.replaceAll(PLACE, (_, name: keyof NodeWords) => node[name])),
   };

@@ -31,13 +31,13 @@ export function sitesLines(
       sites.members.some(isLocated) ? survivalPhrase(sites.survival).message : unrecorded,
     ),
     ...(declared === '' ? [] : lines('declared', declared)),
-    ...errorsOf(sites, group).flatMap(([label, text]) =>
+    ...siteErrorsOf(sites, group).flatMap(([label, text]) =>
       lines(label, text).map((line) => paint(line, 'bad')),
     ),
   ];
 }
 
-function errorsOf({ members, policy, stall, survival }: SitesStatus, group: string) {
+export function siteErrorsOf({ members, policy, stall, survival }: SitesStatus, group: string) {
   const { lifted, survives = null } = policy;
   const errors: (readonly [label: string, text: string])[] = [];
   if (stall !== undefined) errors.push(['stopped', stall]);

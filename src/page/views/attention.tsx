@@ -1,9 +1,10 @@
 /** What an operator should look at: failed nodes, and messages at risk. */
 
 import type { VNode } from 'preact';
+import { explainedNodes, hasNode } from '../../client/machines.ts';
 import type { Backlog, Outlook } from '../../protocol/requests/outlook.ts';
 import { unreplayedOf } from '../../protocol/unreplayed.ts';
-import type { BrokerGroupView, Totals } from '../api.ts';
+import type { BrokerGroupView, MachineStatus, Totals } from '../api.ts';
 import type { Subject } from '../api-cluster.ts';
 import { useAnswer } from '../ask.ts';
 import { durationText, failureText, sizeText } from '../format.ts';
@@ -25,11 +26,13 @@ const ITEMS_MAX = 5;
 /** @param messaging adds the transactions and dead letters of the whole cluster */
 export function Attention({
   brokerGroups = [],
+  machines = [],
   messaging = null,
   subject: { group, topic } = {},
 }: {
   readonly subject?: Subject;
   readonly brokerGroups?: readonly BrokerGroupView[];
+  readonly machines?: readonly MachineStatus[];
   readonly messaging?: Totals['messaging'];
 }): VNode {
   const words = useWords();
@@ -39,7 +42,8 @@ export function Attention({
   // During an upgrade, an older leader has no outlook.
   const isFailed = !isLeaderless && live.error !== null && live.error.code !== 'unsupported';
   const items = [
-    ...brokerGroupItems(brokerGroups, words),
+    ...machineItems(machines, words),
+    ...brokerGroupItems(brokerGroups, machines, words),
     ...(live.answer === null ? [] : outlookItems(live.answer, group, words)),
     ...totalItems(messaging, words),
   ];
@@ -68,11 +72,29 @@ function counted(count: number, textOf: (count: number) => string, href: string)
   return count <= 0 ? [] : [{ text: textOf(count), href }];
 }
 
-function brokerGroupItems(brokerGroups: readonly BrokerGroupView[], words: Words): readonly Item[] {
+function machineItems(machines: readonly MachineStatus[], words: Words): readonly Item[] {
+  return machines
+    .flatMap(({ disks, isDown, machine, nodes }) => [
+      ...(isDown ? [words.machines.down(machine, nodes.length)] : []),
+      ...disks
+        .filter(({ room }) => room.level === 'full')
+        .map((disk) => words.machines.full(machine, disk.nodes.length)),
+    ])
+    .map((text) => ({ text, href: linkTo('operations') }));
+}
+
+function brokerGroupItems(
+  brokerGroups: readonly BrokerGroupView[],
+  machines: readonly MachineStatus[],
+  words: Words,
+): readonly Item[] {
+  const explained = explainedNodes(machines);
   const { common, safety } = words;
   const items = brokerGroups.flatMap(
     ({ archive, group, nameConflict, nodes, paused, pausedReason }) => {
-      const failed = nodes.filter((node) => toneOf(node) === 'bad');
+      const failed = nodes.filter(
+        (node) => toneOf(node) === 'bad' && !hasNode(explained, group, node.nodeId),
+      );
       const notices = [
         paused &&
           `${safety.paused} ${failureText({ message: paused, reason: pausedReason }, words)}`,

@@ -2,11 +2,12 @@
 import type { VNode } from 'preact';
 import { percentOf, type TaskReport } from '../../base/task-progress.ts';
 import { isRefusingSends } from '../../protocol/requests/standby.ts';
-import type { BrokerGroupView, NodeRow } from '../api.ts';
+import type { BrokerGroupView, NodeRow, Overview } from '../api.ts';
 import { countText, durationText, msText, sizeText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { type Column, Foreign, Mark, Said, Table, type Tone } from '../parts.tsx';
 import type { Words } from '../words.ts';
+import { lossSentence } from './machines.tsx';
 import { Survival } from './survival.tsx';
 
 interface Verdict {
@@ -47,30 +48,82 @@ function verdictOf(group: BrokerGroupView, { safety, sites }: Words): Verdict {
 const VERDICTS_MAX = 3;
 const WORST_FIRST: readonly Tone[] = ['bad', 'warn', 'good'];
 
-/** One sentence for each of the broker groups that are worst off. */
-export function Verdicts({ groups }: { readonly groups: readonly BrokerGroupView[] }): VNode {
-  const words = useWords();
-  const verdicts = groups
-    .map((group) => ({ name: group.group, ...verdictOf(group, words) }))
+/** More broker groups are counted in a sentence, and their cards are folded. */
+const GROUPS_NAMED_MAX = 2;
+
+function worstFirst(groups: readonly BrokerGroupView[], words: Words) {
+  return groups
+    .map((group) => ({ group, ...verdictOf(group, words) }))
     .sort((a, b) => WORST_FIRST.indexOf(a.tone) - WORST_FIRST.indexOf(b.tone));
-  const restCount = verdicts.length - VERDICTS_MAX;
+}
+
+/** The sentences of the broker groups that are worst off. Groups in the same state share one. */
+export function Verdicts({ groups, machines }: Pick<Overview, 'groups' | 'machines'>): VNode {
+  const words = useWords();
+  const { safety } = words;
+  const verdicts = worstFirst(groups, words);
+  const keyOf = ({ sentence, tone }: Verdict) => `${tone} ${sentence}`;
+  const shown = [...new Set(verdicts.map(keyOf))]
+    .slice(0, VERDICTS_MAX)
+    .map((key) => verdicts.filter((each) => keyOf(each) === key));
+  const restCount = verdicts.length - shown.flat().length;
+  const loss = lossSentence(machines, words);
   return (
     <section class={`card safety verdicts ${verdicts[0]?.tone}`}>
-      {verdicts.slice(0, VERDICTS_MAX).map(({ name, sentence, tone }) => (
-        <p key={name} class={`sentence ${tone}`} role="status">
-          <span class="lamp" aria-hidden="true" />
-          <span>
-            {sentence} <small>{name}</small>
-          </span>
-        </p>
-      ))}
+      {shown.map((alike) => {
+        const { sentence, tone } = alike[0]!; // never empty
+        const names = alike.map(({ group }) => group.group);
+        return (
+          <p key={`${tone} ${sentence}`} class={`sentence ${tone}`} role="status">
+            <span class="lamp" aria-hidden="true" />
+            <span>
+              {sentence === safety.edge && alike.length > 1 ? safety.edgeMany : sentence}{' '}
+              <small>
+                {names.length > GROUPS_NAMED_MAX
+                  ? safety.groupCount(names.length)
+                  : names.join(', ')}
+              </small>
+            </span>
+          </p>
+        );
+      })}
       {verdicts.length === 1 && <p class="why">{verdicts[0]?.why}</p>}
-      {restCount > 0 && <p class="why">{words.safety.moreGroups(restCount)}</p>}
+      {loss !== null && <p class="why">{loss}</p>}
+      {restCount > 0 && <p class="why">{safety.moreGroups(restCount)}</p>}
     </section>
   );
 }
 
-export function GroupSafety({
+export function GroupCards({ groups }: Pick<Overview, 'groups'>): VNode {
+  const words = useWords();
+  if (groups.length <= GROUPS_NAMED_MAX) {
+    const isOne = groups.length === 1;
+    return (
+      <>
+        {groups.map((group) => (
+          <GroupSafety key={group.group} group={group} isOne={isOne} />
+        ))}
+      </>
+    );
+  }
+  return (
+    <section class="card folded">
+      {worstFirst(groups, words).map(({ group, sentence, tone }) => (
+        <details key={group.group}>
+          <summary>
+            <span class="strong">
+              <Foreign text={group.group} />
+            </span>{' '}
+            <Mark tone={tone} text={sentence} />
+          </summary>
+          <GroupSafety group={group} isOne={false} />
+        </details>
+      ))}
+    </section>
+  );
+}
+
+function GroupSafety({
   group,
   isOne,
 }: {

@@ -6,12 +6,16 @@ import type { History } from '../api-cluster.ts';
 import { type Live, useAnswer } from '../ask.ts';
 import { rateText, timeText } from '../format.ts';
 import { useWords } from '../language.ts';
-import { Answered, Figure, Mark, Said, type Tone } from '../parts.tsx';
+import { Answered, Figure, Mark, Rest, Said, type Tone } from '../parts.tsx';
 import { linkTo } from '../place.ts';
 import { Attention } from './attention.tsx';
-import { GroupSafety, Verdicts } from './group-safety.tsx';
+import { GroupCards, Verdicts } from './group-safety.tsx';
 import { GroupTable, LagNote } from './group-table.tsx';
 import { LastHour, useHistory } from './last-hour.tsx';
+import { Machines } from './machines.tsx';
+
+/** Nodes that a warning names. */
+const WARNED_MAX = 6;
 
 export function Safety(): VNode {
   const words = useWords();
@@ -38,14 +42,14 @@ function Seen({
   readonly history: Live<History>;
 }): VNode {
   const { safety } = useWords();
-  const { groups, nameServers } = overview;
+  const { groups, machines, nameServers } = overview;
   const messaging = totals.answer?.messaging ?? null;
   const rate = history.error === null ? history.answer?.points.at(-1)?.stored : null;
   return (
     <>
       <div class="summary">
-        <Verdicts groups={groups} />
-        <Attention brokerGroups={groups} messaging={messaging} />
+        <Verdicts groups={groups} machines={machines} />
+        <Attention brokerGroups={groups} machines={machines} messaging={messaging} />
       </div>
       <div>
         <Answered live={totals} silent={totals.answer?.silent ?? []}>
@@ -54,10 +58,9 @@ function Seen({
       </div>
       <LagNote lagAgeMs={messaging?.lagAgeMs ?? null} />
       <SecurityWarnings nodes={groups.flatMap(({ nodes }) => nodes)} />
+      <Machines machines={machines} />
       <LastHour live={history} />
-      {groups.map((group) => (
-        <GroupSafety key={group.group} group={group} isOne={groups.length === 1} />
-      ))}
+      <GroupCards groups={groups} />
       {messaging !== null && (
         <section class="card">
           <h2>{safety.behindTitle}</h2>
@@ -89,19 +92,21 @@ function Seen({
 function SecurityWarnings({ nodes }: { readonly nodes: readonly NodeRow[] }): VNode {
   const { security } = useWords();
   const open = nodes.filter(({ exposure }) => exposure !== null);
+  const ending = nodes.filter(({ certificateEndsAtMs }) => certificateEndsAtMs !== null);
   return (
     <>
       {open.length > 0 && (
         <div class="notice warn">
           <span class="strong">{security.open}</span> {security.remedy}
-          {open.map(({ exposure, exposureReason, nodeId, raft }) => (
+          {open.slice(0, WARNED_MAX).map(({ exposure, exposureReason, nodeId, raft }) => (
             <span class="detail" key={raft}>
               {nodeId}: <Said text={exposure ?? ''} reason={exposureReason} />
             </span>
           ))}
+          <Rest count={open.length} shown={WARNED_MAX} />
         </div>
       )}
-      {nodes.map(
+      {ending.slice(0, WARNED_MAX).map(
         ({ certificateEndsAtMs: atMs, nodeId, raft }) =>
           atMs !== null && (
             <p class="notice warn" key={raft}>
@@ -109,6 +114,7 @@ function SecurityWarnings({ nodes }: { readonly nodes: readonly NodeRow[] }): VN
             </p>
           ),
       )}
+      <Rest count={ending.length} shown={WARNED_MAX} />
     </>
   );
 }

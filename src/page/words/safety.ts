@@ -2,6 +2,22 @@
 import { number, plural } from './counts.ts';
 
 export const safetyEn = {
+  machines: {
+    title: 'Machines',
+    machine: 'Machine',
+    brokers: 'Brokers',
+    leaders: 'Leaders',
+    loss: 'Its loss',
+    stops: (count: number): string =>
+      count === 0 ? 'is survived' : `stops ${plural(count, 'broker group', 'broker groups')}`,
+    unready: (count: number) => `${number(count)} not ready`,
+    survivesAny: 'The loss of any one machine is survived.',
+    needs: (names: readonly string[]) => `The loss of ${names.join(' or ')} would not be survived.`,
+    down: (name: string, count: number) =>
+      `Machine ${name} does not answer, with ${plural(count, 'broker', 'brokers')}.`,
+    full: (name: string, count: number) =>
+      `A disk of ${name} is full, for ${plural(count, 'broker', 'brokers')}.`,
+  },
   safety: {
     title: 'Safety',
     group: 'Broker group',
@@ -10,6 +26,7 @@ export const safetyEn = {
     survivesWhy: (live: number, voters: number, needed: number) =>
       `${live} of ${voters} voters are up, and the quorum is ${needed}. Each acknowledged message is on at least ${needed} disks.`,
     edge: 'The next failure stops this broker group',
+    edgeMany: 'The next failure stops these broker groups',
     edgeWhy: (live: number, voters: number, needed: number) =>
       `${live} of ${voters} voters are up, and the quorum is ${needed}. Nothing that was acknowledged is lost when one more fails, but sending and receiving stop until it is back.`,
     single: 'This broker group has one node',
@@ -87,6 +104,7 @@ export const safetyEn = {
     attention: 'Needs attention',
     failedNode: (node: string, group: string, state: string) =>
       `Node ${node} of ${group}: ${state}.`,
+    groupCount: (count: number) => `${number(count)} broker groups`,
     moreGroups: (count: number) =>
       `${plural(count, 'more broker group is', 'more broker groups are')} listed below.`,
     parked: (count: number) =>
@@ -101,6 +119,19 @@ export const safetyEn = {
 };
 
 export const safetyZh: typeof safetyEn = {
+  machines: {
+    title: '机器',
+    machine: '机器',
+    brokers: 'Broker 数',
+    leaders: 'Leader 数',
+    loss: '若它故障',
+    stops: (count) => (count === 0 ? '可以承受' : `${number(count)} 个 Broker 组会停止服务`),
+    unready: (count) => `${number(count)} 个未就绪`,
+    survivesAny: '可以承受任意一台机器故障。',
+    needs: (names) => `无法承受 ${names.join(' 或 ')} 故障。`,
+    down: (name, count) => `机器 ${name} 没有应答，其上有 ${number(count)} 个 Broker。`,
+    full: (name, count) => `${name} 的一块磁盘已满，影响 ${number(count)} 个 Broker。`,
+  },
   safety: {
     title: '安全状态',
     group: 'Broker 组',
@@ -108,6 +139,7 @@ export const safetyZh: typeof safetyEn = {
     survivesWhy: (live, voters, needed) =>
       `${voters} 个投票成员中有 ${live} 个正常，${needed} 个即可形成多数派。每条已确认的消息至少保存在 ${needed} 个成员的磁盘上。`,
     edge: '再有一个节点故障，该组就会停止服务',
+    edgeMany: '再有一个节点故障，这些组就会停止服务',
     edgeWhy: (live, voters, needed) =>
       `${voters} 个投票成员中有 ${live} 个正常，而多数派需要 ${needed} 个。如果再有一个故障，数据不会丢失，但在它恢复之前无法收发消息。`,
     single: '该组只有一个节点',
@@ -183,6 +215,7 @@ export const safetyZh: typeof safetyEn = {
     paused: '自恢复以来一直暂停，直到执行 mq-raft resume：',
     attention: '需要关注',
     failedNode: (node, group, state) => `${group} 的节点 ${node}：${state}。`,
+    groupCount: (count) => `${number(count)} 个 Broker 组`,
     moreGroups: (count) => `另有 ${number(count)} 个 Broker 组，见下方。`,
     parked: (count) => `${number(count)} 个事务等待您裁决。`,
     stranded: (count) => `至少 ${number(count)} 个未裁决的事务已没有可回查的生产者。`,

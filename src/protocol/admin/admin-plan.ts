@@ -162,6 +162,10 @@ export const CHECK_IDS = [
   'archive',
   'uniqueClientIds',
   'consumersBack',
+  // Checks of machines, which the command line makes.
+  'machineAnswers',
+  'machineLoss',
+  'machineSize',
 ] as const;
 export type CheckId = (typeof CHECK_IDS)[number];
 

@@ -146,6 +146,30 @@ test('a new id at the address of a dead voter replaces it, through timeouts', as
   doesNotMatch(scene.stderr.text, /error/);
 });
 
+test('machine replace gives a new disk its node, in the cluster and in the file', async () => {
+  const scene = new Scene();
+  const replace = (text: string, ...words: string[]) => {
+    scene.files.set('/ops/cluster.yaml', text);
+    return scene.run('machine', 'replace', ...words, '--file', '/ops/cluster.yaml');
+  };
+  const fileNow = () => scene.files.get('/ops/cluster.yaml');
+  equal(await replace(FILE, '10.0.0.3', '10.0.0.4', '--dry-run'), 0, scene.stderr.text);
+  match(scene.stdout.text, /member add n4 --addr 10.0.0.4:10912.*\n.*member replace n3 n4/);
+  for (const [exit, text, ...words] of [
+    [2, FILE, '10.0.0.3'],
+    [2, FILE, '10.0.0.3:10912', '--yes'],
+    [2, FILE, '10.0.0.3', '10.0.0.2', '--yes'],
+    [3, FILE, '10.0.0.9', '--yes'],
+    [4, FILE, '10.0.0.2', '--yes'],
+    [4, FILE.replace('n2: 10.0.0.2, ', ''), '10.0.0.3', '--yes'],
+  ] as const) {
+    deepEqual([await replace(text, ...words), fileNow(), scene.changes], [exit, text, []]);
+  }
+  equal(await replace(FILE, '10.0.0.3', '--yes', '-o', 'json'), 0, scene.stderr.text);
+  equal(JSON.parse(scene.stdout.text.trim().split('\n').at(-1) ?? '').state, 'done');
+  deepEqual([fileNow(), scene.changes], [NEW_DISK, IN_PLACE]);
+});
+
 test('replace --in-place resumes, and repeats no step', async () => {
   const scene = new Scene();
   const replace = (...flags: string[]) =>

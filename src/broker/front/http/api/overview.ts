@@ -8,6 +8,7 @@ import type {
 } from '../../../../client/cluster-status.ts';
 import { failuresSurvived, majority } from '../../../../client/failures-survived.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
+import { machinesOf } from '../../../../client/machines.ts';
 import { lagOf, leaderOf, shownState } from '../../../../client/node-state.ts';
 import { type SitesStatus, sitesStatusOf } from '../../../../client/sites-status.ts';
 import type {
@@ -48,10 +49,10 @@ export interface Lists {
 
 /** Waits for no list, so that a lost broker group shows at once. */
 export async function overview(sources: PageSources, status: ClusterStatus): Promise<Overview> {
-  const brokerGroups = await mapBounded(status.groups, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
-    return groupView(brokerGroup, await membersOf(sources, brokerGroup));
-  });
-  return { groups: brokerGroups, nameServers: status.nameServers };
+  const { groups, nameServers } = status;
+  const reports = await mapBounded(groups, GROUPS_AT_ONCE_MAX, (each) => membersOf(sources, each));
+  const views = groups.map((each, at) => groupView(each, reports[at] ?? null));
+  return { groups: views, machines: machinesOf(groups, reports), nameServers };
 }
 
 export async function totalsOf({ groups }: ClusterStatus, lists: Lists): Promise<Totals> {

@@ -1,0 +1,109 @@
+/** `mq-raft check`: each broker group judges itself, and the command line judges the machines. */
+import type { Command } from 'commander';
+import type { MachineStatus } from '../../client/machines.ts';
+import { NoNodesKnown } from '../../client/node-directory.ts';
+import { allChecksOf, type CheckReport } from '../../protocol/admin/admin-report.ts';
+import { BrokerError } from '../../protocol/broker-api.ts';
+import { askGroup } from '../change/admin-question.ts';
+import { brokerGroupOption } from '../change/change-options.ts';
+import { checksText, type Finding } from '../change/plan-output.ts';
+import { inEachGroup, severalGroups } from '../invocation/each-group.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import type { Verb } from '../invocation/verb.ts';
+import { withBrokerGroup } from '../output/json.ts';
+import { contextChecks } from './context-check.ts';
+import { adviceText, checkReportJson, checkReportText } from './doctor-output.ts';
+import { type GroupCheck, machineChecks, mergedChecks } from './machines/machine-checks.ts';
+import { lossLines, machineLines } from './machines/machines-output.ts';
+import { lookAtCluster } from './status.ts';
+
+export const checkVerb: Verb = {
+  name: 'check',
+  short: 'check',
+  description: 'check quorum margin, machines, zones, disks, clocks, versions, repairs',
+  help: `Exit code 8 when a check has failed. What several brokers report alike is one
+finding; --broker-group shows the nodes and all findings of one broker group.
+
+Examples:
+  mq-raft cluster check
+  mq-raft check -o json | jq '.checks[] | select(.verdict != "ok")'`,
+  build: (command, run) =>
+    void command.addOption(brokerGroupOption()).action((_options, self: Command) =>
+      run(self, async (invocation) => {
+        const isSeveral = (await severalGroups(invocation)) !== null;
+        return isSeveral ? checkAll(invocation) : checkOne(invocation);
+      }),
+    ),
+};
+
+async function checkOne(invocation: Invocation): Promise<CliExit> {
+  const { environment, output, paint, print } = invocation;
+  const report = await reportOf(invocation);
+  // The disks of one broker group are among its own checks.
+  const ofMachines = machineChecks(await machinesSeen(invocation)).filter(
+    ({ id }) => id === 'machineLoss',
+  );
+  const { columns } = environment.stdout;
+  print(
+    output === 'json'
+      ? checkReportJson(report, ofMachines)
+      : checkReportText(report, ofMachines, columns, paint),
+  );
+  return exitOf(allChecksOf(report));
+}
+
+async function checkAll(invocation: Invocation): Promise<CliExit> {
+  const { environment, output, paint, print } = invocation;
+  const reports = new Map<string, CheckReport>();
+  const [machines] = await Promise.all([
+    machinesSeen(invocation),
+    inEachGroup(invocation, {}, async (one) => {
+      reports.set(one.brokerGroup.brokerGroup ?? '', await reportOf(one));
+      return CLI_EXIT.ok;
+    }),
+  ]);
+  const ordered = [...reports].sort(([a], [b]) => (a < b ? -1 : 1));
+  const checks = ordered.flatMap(([group, report]) =>
+    allChecksOf(report).map((check): GroupCheck => ({ ...check, group })),
+  );
+  const ofMachines = machineChecks(machines, checks);
+  const findings = [...ofMachines, ...mergedChecks(machines, checks)];
+  const { columns } = environment.stdout;
+  if (output === 'json') {
+    for (const [group, report] of ordered)
+      print(withBrokerGroup(checkReportJson(report, ofMachines), group));
+  } else if (findings.length > 0) {
+    const head = [
+      ...machineLines(machines, columns, paint),
+      ...lossLines(machines, columns, paint),
+    ];
+    const advice = new Set(ordered.map(([, report]) => adviceText(report, columns, paint)));
+    const above = head.length === 0 ? '' : `${head.join('\n')}\n\n`;
+    print(above + checksText(findings, columns, paint) + [...advice].join(''));
+  }
+  return exitOf(findings);
+}
+
+function exitOf(findings: readonly Finding[]): CliExit {
+  return findings.some(({ verdict }) => verdict === 'failed') ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
+}
+
+async function machinesSeen(invocation: Invocation): Promise<readonly MachineStatus[]> {
+  try {
+    return (await lookAtCluster(invocation)).machines;
+  } catch (error) {
+    // The checks of the broker groups meet the same obstacle, and report it.
+    if (!(error instanceof BrokerError) && !(error instanceof NoNodesKnown)) throw error;
+    return [];
+  }
+}
+
+async function reportOf(invocation: Invocation): Promise<CheckReport> {
+  const { report } = await askGroup(invocation, { kind: 'check' });
+  const [{ context }, { preparations }] = [invocation, report];
+  if (context === null || preparations === undefined) return report;
+  const { report: members } = await askGroup(invocation, { kind: 'members' });
+  const checks = [...preparations.checks, ...contextChecks(context, report, members)];
+  return { ...report, preparations: { checks } };
+}

@@ -1,0 +1,155 @@
+/** `mq-raft machine replace`: edits the cluster file and applies it, so that the file stays true. */
+import type { Command } from 'commander';
+import * as z from 'zod';
+import { machineOf } from '../../base/machine.ts';
+import { addAllowOption, type ChangeFlags } from '../change/change-options.ts';
+import { ClusterAccess } from '../cluster/file/cluster-access.ts';
+import type { ClusterFile } from '../cluster/file/cluster-file.ts';
+import { problemsError } from '../cluster/file/output.ts';
+import { parseClusterFile } from '../cluster/file/parse.ts';
+import { survey } from '../cluster/file/survey.ts';
+import { requireMachine } from '../cluster/machines/group-admin.ts';
+import { CliError, usageError } from '../invocation/cli-error.ts';
+import { shellWord } from '../invocation/command-words.ts';
+import { CLI_EXIT } from '../invocation/exit-codes.ts';
+import type { GlobalOptions, Invocation } from '../invocation/invocation.ts';
+import { typedConfirmation } from '../invocation/typed-confirmation.ts';
+import type { Verb } from '../invocation/verb.ts';
+import type { RunCli } from '../support/support-files.ts';
+import { hostArgument, parseMachine } from './host-argument.ts';
+import { replacedFile } from './replaced-file.ts';
+
+const FILE_MODE = 0o644;
+const PLAN = z.object({ steps: z.array(z.string()), kept: z.array(z.string()) });
+
+interface ReplaceOptions extends GlobalOptions, Pick<ChangeFlags, 'dryRun' | 'yes' | 'allow'> {
+  readonly file: string;
+  readonly wait: boolean;
+}
+
+interface Job {
+  readonly from: string;
+  readonly to: string;
+  readonly options: ReplaceOptions;
+  readonly runCli: RunCli;
+}
+
+export function replaceVerb(runCli: RunCli): Verb {
+  return {
+    name: 'replace',
+    short: null,
+    description: 'replace a machine, or its disk, in all broker groups',
+    help: `Gives its nodes new ids in the cluster file, and applies the file. The old
+machine may be dead or alive; the new one gets its zone and its name server.
+Without a new host, the machine has a new disk, and its brokers must be down.
+If interrupted, run: mq-raft cluster apply FILE --prune
+
+Examples:
+  mq-raft machine replace 10.0.0.3 10.0.0.4 --dry-run
+  mq-raft machine replace 10.0.0.3 --yes`,
+    build: (command, run) =>
+      void addAllowOption(hostArgument(command))
+        .argument('[new-host]', 'default: the same machine', parseMachine)
+        .option('--file <path>', 'the cluster file', 'cluster.yaml')
+        .option('--dry-run', 'show the plan, and change nothing')
+        .option('--yes', 'do not ask')
+        .option('--no-wait', 'return when no further step can be done now')
+        .action((from: string, to: string | undefined, _options, self: Command) => {
+          const job = { from, to: to ?? from, options: self.optsWithGlobals<ReplaceOptions>() };
+          return run(self, (invocation) => replace(invocation, { ...job, runCli }), 'change');
+        }),
+  };
+}
+
+async function replace(invocation: Invocation, job: Job): Promise<number> {
+  const { environment, note, print } = invocation;
+  const { from, options, runCli, to } = job;
+  const { file: path } = options;
+  const before = environment.files.read(path);
+  if (before === null)
+    throw usageError(
+      `${path} does not exist`,
+      `give --file, or write it with \`mq-raft cluster export ${shellWord(path)}\``,
+    );
+  const file = fileOf(path, before);
+  const access = new ClusterAccess(invocation, options, file, runCli);
+  const exit = await requireApplied(access, path);
+  if (exit !== CLI_EXIT.ok) return exit;
+  const after = replacedFile(before, { from, to, usedIds: await usedIdsOf(access, job) });
+  requireChanged(file, fileOf(`${path}, with ${to}`, after), job);
+
+  const read = (asked: string) => (asked === path ? after : environment.files.read(asked));
+  const files = { read, write: environment.files.write.bind(environment.files) };
+  const trial = new ClusterAccess(invocation, options, file, (words, inner) =>
+    runCli(words, { ...inner, files }),
+  );
+  const allowed = (options.allow ?? []).flatMap((risk) => ['--allow', risk]);
+  const apply = ['cluster', 'apply', path, '--prune', ...allowed];
+  let plan = '';
+  const verdict = await trial.run([...apply, '--dry-run'], (text) => {
+    plan += text;
+  });
+  if (options.dryRun || verdict !== CLI_EXIT.ok) {
+    print(plan);
+    return verdict;
+  }
+  const what = `machine replace ${from}`;
+  const destruction = { what, word: from, isAgreed: options.yes === true, details: () => plan };
+  await access.with((each) => typedConfirmation(each, destruction));
+  environment.files.write(path, after, FILE_MODE);
+  note(`${path} has the new nodes. To continue later: mq-raft ${apply.map(shellWord).join(' ')}`);
+  return access.run([...apply, '--yes', ...(options.wait ? [] : ['--no-wait'])]);
+}
+
+function fileOf(name: string, text: string): ClusterFile {
+  const parsed = parseClusterFile(text);
+  if ('file' in parsed) return parsed.file;
+  throw problemsError(name, CLI_EXIT.usage, parsed.problems);
+}
+
+/** `--prune` would also remove whatever else the file lacks. @returns the exit code of a dry run that has failed */
+async function requireApplied(access: ClusterAccess, path: string): Promise<number> {
+  let printed = '';
+  const words = ['cluster', 'apply', path, '--dry-run', '-o', 'json'];
+  const exit = await access.run(words, (text) => {
+    printed += text;
+  });
+  const line = printed.split('\n').find((each) => each.includes('"clusterPlan"'));
+  if (line === undefined) return exit === CLI_EXIT.ok ? CLI_EXIT.failure : exit;
+  const { steps, kept } = PLAN.parse(JSON.parse(line));
+  const [first] = [...steps, ...kept.map((what) => `the file lacks ${what}`)];
+  if (first === undefined) return CLI_EXIT.ok;
+  throw new CliError({
+    exit: CLI_EXIT.refused,
+    what: `machine replace: refused, the cluster differs from ${path}`,
+    why: first,
+    todo: `\`mq-raft cluster apply ${shellWord(path)} --prune --dry-run\` shows how; apply the file, or export it again`,
+  });
+}
+
+async function usedIdsOf(access: ClusterAccess, { from }: Job): Promise<readonly string[]> {
+  const { absence, groups, silent } = await access.with(survey);
+  for (const error of [absence, ...silent.values()]) if (error !== null) throw error;
+  const reports = groups.map(({ report }) => report);
+  requireMachine(from, reports);
+  return reports.flatMap(({ members, removed }) => [
+    ...members.map(({ nodeId }) => nodeId),
+    ...removed,
+  ]);
+}
+
+/** An address that comes from a YAML alias is not edited. */
+function requireChanged(before: ClusterFile, after: ClusterFile, { from, options }: Job): void {
+  const nodesThere = ({ groups }: ClusterFile) =>
+    groups.flatMap(({ name, nodes }) =>
+      nodes
+        .filter(({ raftAddress }) => machineOf(raftAddress) === from)
+        .map(({ nodeId }) => `${nodeId} of ${name}`),
+    );
+  const left = nodesThere(after).find((node) => nodesThere(before).includes(node));
+  if (left === undefined) return;
+  throw usageError(
+    `${options.file} does not spell out the address of ${left}`,
+    `give it a new id there, and run \`mq-raft cluster apply ${shellWord(options.file)} --prune\``,
+  );
+}
