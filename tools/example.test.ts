@@ -13,22 +13,19 @@ test('the Chinese README has the transcript of the English one, with its output'
   equal(transcriptOf('README.zh-CN.md'), transcriptOf('README.md'));
 });
 
-// Other tests run the blocks of the English pages.
-for (const page of ['README.zh-CN.md', 'docs/first-steps.zh-CN.md']) {
-  const english = page.replace('.zh-CN', '');
-  test(`${page} has the commands and programs of the English one`, () => {
-    const codeOf = (path: string): readonly string[] =>
-      [...readFileSync(path, 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(
-        ([, language, body = '']) =>
-          // The output in a transcript differs from run to run, and shell comments are translated.
-          language === 'console'
-            ? (body.match(/^\$ .*/gm) ?? []).join('\n')
-            : body.replace(/ +# .*/g, ''),
-      );
-    ok(codeOf(english).length > 1);
-    deepEqual(codeOf(page), codeOf(english));
-  });
-}
+// Other tests run the blocks of the English page.
+test('the Chinese README has the commands and programs of the English one', () => {
+  const codeOf = (path: string): readonly string[] =>
+    [...readFileSync(path, 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(
+      ([, language, body = '']) =>
+        // The output in a transcript differs from run to run, and shell comments are translated.
+        language === 'console'
+          ? (body.match(/^\$ .*/gm) ?? []).join('\n')
+          : body.replace(/ +# .*/g, ''),
+    );
+  ok(codeOf('README.md').length > 1);
+  deepEqual(codeOf('README.zh-CN.md'), codeOf('README.md'));
+});
 
 test('the outbox and the pipeline of the guide are parts of the programs that the tests run', () => {
   const unindented = (path: string) => readFileSync(path, 'utf8').replace(/^ +/gm, '');

@@ -9,7 +9,7 @@ const NODE_STATES: Readonly<Record<NodeState, string>> = {
   starting: '节点正在启动：{message}',
   underRepair: '节点正在修复日志：{message}',
   servesNobody: '该节点不满足其组的安全要求，不提供服务：{message}',
-  failedOver: '该组已在没有本节点的情况下完成故障切换。',
+  failedOver: '该组已在没有本节点的情况下完成站点故障转移。',
 };
 
 const SEPARATORS: Readonly<Record<keyof typeof JOINTS, string>> = {

@@ -124,7 +124,7 @@ export const CLUSTER_SETTINGS = {
     standardText: 'store; drop in a cluster that was upgraded from 0.3.0 or earlier',
     isPerTopic: true,
     help: 'what to do with a repeated classic send whose first answer may have been lost',
-    more: '`store` can duplicate a retry after a failover. `drop` avoids that, but can lose a message if an application sends one `Message` object twice on purpose.',
+    more: '`store` can duplicate a retry after a leader election. `drop` avoids that, but can lose a message if an application sends one `Message` object twice on purpose.',
     example: 'drop',
   }),
   'once-ignored-properties': words({

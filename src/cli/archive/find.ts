@@ -22,7 +22,7 @@ const BODY_LENGTH_MAX = 1_000;
 const ENDS: Readonly<Record<NonNullable<Found['end']>['why'], string>> = {
   expired: 'retention deleted it from the brokers',
   topicDeleted: 'its topic was deleted',
-  lost: 'a failover lost it',
+  lost: 'a site failover lost it',
   tooLong: 'later events are left out',
 };
 

@@ -44,7 +44,7 @@ Examples:
       )
       .option(
         '--without-reconcile',
-        'abandon the messages that the broker group lost in a failover',
+        'abandon the messages that the broker group lost in a site failover',
       )
       .action((brokerGroup: string, options: RetireOptions, self: Command) => {
         const allowsDuplicates = options.allowDuplicates === true;

@@ -62,7 +62,7 @@ export function devBanner(view: DevView, columns: number, paint: Paint): string 
     ),
   ];
   if (nodes.length === 1)
-    lines.push(`One node: no failover. \`${program} dev --dir ./other\` starts three nodes.`);
+    lines.push(`One node: no replicas. \`${program} dev --dir ./other\` starts three nodes.`);
   return `${lines.join('\n')}\n`;
 }
 

@@ -311,17 +311,17 @@ function producerRemarks({ clientId, language, version }: SourceClient): readonl
   if (clientId === PROXY_CLIENT_ID) return [];
   if (language === 'JAVA') {
     const problem =
-      'with the Java client 4, sends in flight at a failover can time out without a retry';
+      'with the Java client 4, sends in flight at a leader election can time out without a retry';
     return version >= VERSION_5
       ? []
       : [{ problem, todo: 'upgrade it to version 5, or repeat failed sends' }];
   }
   if (language === 'GO') {
-    const problem = 'with the Go client, some sends fail at a failover';
+    const problem = 'with the Go client, some sends fail at a leader election';
     return [{ problem, todo: 'set producer.WithRetry(16)' }];
   }
   if (language === 'CPP') {
-    const problem = 'with the C++ client, and those built on it, some sends fail at a failover';
+    const problem = 'with the C++ client, and those built on it, some sends fail at a leader election';
     return [{ problem, todo: 'repeat failed sends; a repeated send can be stored twice' }];
   }
   return [untried(language)];

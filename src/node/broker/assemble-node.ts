@@ -128,7 +128,7 @@ function groupPorts({ access, clock, logger, machine, network, replica }: NodePo
       onFenced: ({ actor, incarnation, loss, to }, { last }) =>
         logger.warn(
           { event: 'site.fenced', actor, to, incarnation, last, loss: loss.sentence },
-          'Failover in progress: this node now rejects the old site',
+          'Site failover in progress: this node now rejects the old site',
         ),
     },
     onSubscriptionEvent: (event) => logSubscriptionEvent(logger, event),

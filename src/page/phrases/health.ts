@@ -21,7 +21,7 @@ export const healthZh: Readonly<Record<keyof typeof HEALTH, string>> = {
   needsSameSettings: '所有成员的取值相同，因为生效的是主节点的取值',
   recordSettings: '请为集群逐项记录：`mq-raft cluster settings set KEY VALUE`',
   repeatsStillDropped:
-    'classic-repeats 仍是升级前的 drop：故障切换不会重复存储重试，但有意再次发送的同一个 Message 对象可能丢失',
+    'classic-repeats 仍是升级前的 drop：Leader 选举不会重复存储重试，但有意再次发送的同一个 Message 对象可能丢失',
   needsRecordedRepeats: '已为集群记录 classic-repeats 的取值',
   repeatsDroppedByChoice:
     'classic-repeats 为 drop，有意再次发送的同一个 Message 对象可能丢失。发送方设置 ONCE_KEY 并执行 `mq-raft topic set TOPIC --once 7d`，即可在没有此风险的情况下避免重复',

@@ -18,7 +18,7 @@ export const wordsZh: Readonly<Record<keyof typeof WORDS, string>> = {
   now: '即将',
   verbatim: '{text}',
   wasRestored: '已从备份恢复',
-  hasFailedOver: '已完成故障切换',
+  hasFailedOver: '已完成站点故障转移',
   committed: '已提交',
   rolledBack: '已回滚',
   commit: '提交',

@@ -74,7 +74,7 @@ export const accountingEn = {
   } satisfies Record<GroupNote, string>,
   topicNotes: {
     upgrade: 'Accounting for this topic began with an upgrade, after the topic was created.',
-    failOver: 'Messages lost in a forced failover are not counted.',
+    failOver: 'Messages lost in a site failover are not counted.',
     dayOpen: 'The day has not ended yet.',
   } satisfies Record<TopicNote, string>,
   offBalance: 'does not balance',
@@ -189,7 +189,7 @@ export const accountingZh: typeof accountingEn = {
   },
   topicNotes: {
     upgrade: '该主题早于计数，计数从一次升级开始。',
-    failOver: '日志经历过强制故障切换，当时丢失的消息不在任何计数中。',
+    failOver: '日志经历过站点故障转移，当时丢失的消息不在任何计数中。',
     dayOpen: '这一天尚未结束。',
   },
   offBalance: '不平',

@@ -39,13 +39,13 @@ export const sitesEn = {
   bound: 'Maximum standby lag',
   unbounded: 'unlimited',
   messages: (count: number) => plural(count, 'message'),
-  incarnation: 'Incarnation since the failover',
+  incarnation: 'Incarnation since the site failover',
   standbyWhole: 'has every message',
   standbyLacks: (count: number, duration: string, isExact: boolean) =>
     `lacks ${isExact ? '' : 'at most '}${plural(count, 'message')}, the oldest for ${duration}`,
   standbySilent: (nodes: string) => `Standby does not answer: ${nodes}.`,
   standby: (region: string, count: number) =>
-    `A failover to region ${region} would now lose ${count === 0 ? 'no message' : `up to ${plural(count, 'acknowledged message')}`}.`,
+    `A site failover to region ${region} would now lose ${count === 0 ? 'no message' : `up to ${plural(count, 'acknowledged message')}`}.`,
 };
 
 const DOMAINS_ZH = { node: '节点', zone: '可用区', region: '地域' } as const;
@@ -82,11 +82,11 @@ export const sitesZh: typeof sitesEn = {
   bound: '灾备节点最多可缺少',
   unbounded: '不限',
   messages: (count) => `${number(count)} 条消息`,
-  incarnation: '故障切换后的世代',
+  incarnation: '站点故障转移后的世代',
   standbyWhole: '已有全部消息',
   standbyLacks: (count, duration, isExact) =>
     `${isExact ? '' : '最多'}缺少 ${number(count)} 条消息，最早的已有 ${duration}`,
   standbySilent: (nodes) => `灾备节点没有应答：${nodes}。`,
   standby: (region, count) =>
-    `若现在故障切换到地域 ${region}，${count === 0 ? '不会丢失消息' : `最多丢失 ${number(count)} 条已确认的消息`}。`,
+    `若现在将站点故障转移到地域 ${region}，${count === 0 ? '不会丢失消息' : `最多丢失 ${number(count)} 条已确认的消息`}。`,
 };

@@ -19,7 +19,7 @@ export const HEALTH = {
   needsSameSettings: 'the same values on all members, because those of the leader apply',
   recordSettings: 'record each for the cluster: `mq-raft cluster settings set KEY VALUE`',
   repeatsStillDropped:
-    'classic-repeats is drop, as before the upgrade: a failover stores no retry twice, but a Message object that is sent again on purpose can be lost',
+    'classic-repeats is drop, as before the upgrade: a leader election stores no retry twice, but a Message object that is sent again on purpose can be lost',
   needsRecordedRepeats: 'a recorded value of classic-repeats',
   repeatsDroppedByChoice:
     'classic-repeats is drop, which can lose a Message object that is sent again on purpose. A topic with `mq-raft topic set TOPIC --once 7d` avoids duplicates without that risk, if its senders set ONCE_KEY',

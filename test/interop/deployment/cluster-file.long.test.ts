@@ -140,7 +140,7 @@ async function assertArchived({ run, site }: Operator, bodies: readonly string[]
   const id = /"messageId":"(\w+)".*"body":"last/.exec(exported)?.[1];
   match(
     await run(`mq-raft archive find ${ARCHIVE} ${id} --key-file payments/archive.key`),
-    /a failover lost it/,
+    /a site failover lost it/,
   );
   const restore = `mq-raft restore ${ARCHIVE} --key-file payments/archive.key --group broker-a --rejoin`;
   await run(`${restore} --to restored --node r1=10.0.0.8:10912`);

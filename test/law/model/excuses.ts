@@ -85,7 +85,7 @@ export const EXCUSES = {
     when: 'an earlier try was stored after a later one had taken the receipt',
     row: 'overtakes the first try',
   },
-  passingUndone: { when: 'a failover undid that the first copy was passed on', row: UNDONE },
+  passingUndone: { when: 'a site failover undid that the first copy was passed on', row: UNDONE },
   repeatUnproven: {
     when: 'a try was lost, and nothing proved that another one was its retry',
     row: UNDONE,
@@ -95,7 +95,7 @@ export const EXCUSES = {
   // Second deliveries
   rewound: { when: 'the consumer group was moved back before it', row: 'its group was reset' },
   replayed: { when: 'its dead letter was replayed', row: 'its dead letter was replayed' },
-  endUndone: { when: 'a failover may have undone its acknowledgement or death', row: UNDONE },
+  endUndone: { when: 'a site failover may have undone its acknowledgement or death', row: UNDONE },
   deliveryExpired: {
     when: 'its delivery may have expired before the acknowledgement',
     row: 'its acknowledgement or saved offset did not arrive',
@@ -113,14 +113,14 @@ export const EXCUSES = {
   },
 
   // Decisions
-  decisionLost: { when: 'a failover may have lost the record of it', row: FAILOVER },
+  decisionLost: { when: 'a site failover may have lost the record of it', row: FAILOVER },
   goneBeforeReset: {
     when: 'it was removed or left behind before the reset',
     row: RESET,
     detail: 'No reset or new consumer group reaches those afterwards',
   },
   deletionLate: {
-    when: 'its deletion was done again after a failover, or did not wait for a retired broker group',
+    when: 'its deletion was done again after a site failover, or did not wait for a retired broker group',
     row: COMMAND,
   },
   lostWithSite: { when: 'this copy was lost with a site', row: FAILOVER },
@@ -129,7 +129,7 @@ export const EXCUSES = {
   queuesChanged: { when: 'its topic was deleted or became fixed meanwhile', row: SAME_QUEUES },
   acrossDisaster: { when: 'a disaster lay between the two', row: 'Order is not promised across' },
   offsetsJumped: {
-    when: 'a failover made the offsets jump',
+    when: 'a site failover made the offsets jump',
     row: FAILOVER,
     detail: 'Offsets jump',
   },

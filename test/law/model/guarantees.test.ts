@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { type Citation, EXCUSES, LOSSES, NOT_OWED } from './excuses.ts';
 
-const PROMISES = 'Promises';
+const PROMISES = 'One broker group';
 const CHOSEN_LOSSES = 'Losses that an operator chooses';
 
 const ONLY_WAITS = 'The law sets no deadline for it, and asks that it ends after the faults';
@@ -37,16 +37,28 @@ const LINK = /\[([^\]]+)\]\(([^)#]+)[^)]*\)/g;
 const CITATIONS: readonly (readonly [string, Citation])[] = Object.entries(EXCUSES);
 const ROWS = rowsOf('docs/guarantees.md');
 
+/** A row is a promise with its heading, an item of the two lists that follow, or a line of a table. */
 function rowsOf(path: string): readonly Row[] {
-  const lines = readFileSync(path, 'utf8').split('\n');
-  const isRule = (line = '') => line.startsWith('|--');
-  let section = '';
-  return lines.flatMap((line, at) => {
-    section = /^#+ (.+)/.exec(line)?.[1] ?? section;
-    if (!line.startsWith('|') || isRule(line) || isRule(lines[at + 1])) return [];
-    const pages = Array.from(line.matchAll(LINK), ([, , page]) => `docs/${page}`);
-    return { section, text: line.replaceAll(LINK, '$1'), pages };
-  });
+  const [, , promises = '', several = '', disaster = '', exceptions = ''] = partsOf(
+    readFileSync(path, 'utf8'),
+    '## ',
+  );
+  const rows = (part: string, texts: readonly string[]) =>
+    texts.map((text) => ({
+      section: part.slice(0, part.indexOf('\n')),
+      text: text.replaceAll(LINK, '$1'),
+      pages: Array.from(text.matchAll(LINK), ([, , page]) => `docs/${page}`),
+    }));
+  return [
+    ...rows(promises, partsOf(promises, '### ').slice(1)),
+    ...[several, disaster].flatMap((part) => rows(part, partsOf(part, '- ').slice(1))),
+    // A table begins with its titles and a rule.
+    ...partsOf(exceptions, '### ').flatMap((part) => rows(part, partsOf(part, '|').slice(3))),
+  ];
+}
+
+function partsOf(text: string, lineStart: string): readonly string[] {
+  return text.split(`\n${lineStart}`);
 }
 
 function rowWith(words: string): Row {

@@ -169,6 +169,6 @@ function show(invocation: Invocation, options: Options, results: readonly GroupR
       print(nextStepsText(environment.program, invocation.targetFlags));
   }
   if (!isPending) return CLI_EXIT.ok;
-  note('The failover is not finished. Run the same command again to resume it.');
+  note('The site failover is not finished. Run the same command again to resume it.');
   return CLI_EXIT.pending;
 }

@@ -53,7 +53,7 @@ interface ReconcileOptions {
 export const reconcileVerb: Verb = {
   name: 'reconcile',
   short: null,
-  description: 'list the messages lost in a failover or with a broker group, from old directories',
+  description: 'list the messages lost in a site failover or with a broker group, from old directories',
   help: `The directories are only read. Give all that you have, of all broker groups.
 --resend stores each message once, however often you run it.
 
@@ -66,7 +66,7 @@ Examples:
       .option('--export <file>', 'also write the list as JSON lines, with the bodies')
       .option('--overwrite', 'let --export replace a file that has another list')
       .option('--resend', 'store the messages that the survivors lack')
-      .option('--into-new-topics', 'also in topics that were created after the failover')
+      .option('--into-new-topics', 'also in topics that were created after the site failover')
       .option('--even-if-recalled', 'also delayed messages, though the list is incomplete')
       .option(
         '--even-if-consumed',

@@ -165,7 +165,7 @@ test('each directory is compared with the failover that ended its incarnation', 
   equal((await lossOf(third, ...lostTwice.map((log) => ({ log })))).text, 'pq?fghijkl?');
   const member = after(failedOver(second, 2), firstTermOf(2) + 1, 'stu');
   equal((await lossOf(third, { log: member })).text, '');
-  await rejects(lossOf(SURVIVORS, { log: member }), /records a later failover/);
+  await rejects(lossOf(SURVIVORS, { log: member }), /records a later site failover/);
   const rival = after(failedOver(after(aGroupLog(0), 1, 'abc')), firstTermOf(1) + 1, 'vw');
   await rejects(lossOf(historyOf(second), { log: rival }), /a different history/);
 });

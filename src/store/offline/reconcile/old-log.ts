@@ -163,14 +163,14 @@ async function requireSameHistory(
   const incarnation = incarnationOf(last.term);
   if (incarnation > history.incarnation) {
     throw new NotReconcilable(
-      `${directory} records a later failover than the running broker group, which may be the old site`,
+      `${directory} records a later site failover than the running broker group, which may be the old site`,
     );
   }
   if (incarnation === history.incarnation) {
     if (shared === null || incarnationOf(shared.term) !== incarnation) throw other;
   } else if (history.forkAfter(incarnation) === null) {
     throw new NotReconcilable(
-      `${directory} ends before a failover whose log position was not recorded`,
+      `${directory} ends before a site failover whose log position was not recorded`,
     );
   }
   const run = history.runs.find(({ term }) => term === shared?.term);

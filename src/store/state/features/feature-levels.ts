@@ -23,7 +23,7 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
     level: 3,
     version: '0.3.0',
     brings:
-      'the topics that a consumer group has subscribed to; the last use of automatically created consumer groups; reads from followers; retention of a few queues at a time; the queues of deleted topics; message types that do not bind classic producers; old secrets that stay valid after a rotation; the access mode and TLS that a broker group requires of its nodes; the catalogue, fixed topics and moves; locations, standbys and failover; the account of each topic',
+      'the topics that a consumer group has subscribed to; the last use of automatically created consumer groups; reads from followers; retention of a few queues at a time; the queues of deleted topics; message types that do not bind classic producers; old secrets that stay valid after a rotation; the access mode and TLS that a broker group requires of its nodes; the catalogue, fixed topics and moves; locations, standbys and site failover; the account of each topic',
   },
   {
     level: 4,

@@ -118,7 +118,7 @@ export function checkTexts(...texts: readonly string[]): void {
   if (texts.every(({ length }) => length >= 1 && length <= FAIL_OVER_TEXT_LENGTH_MAX)) return;
   throw new BrokerError(
     'badRequest',
-    `The text fields of a failover must have 1 to ${FAIL_OVER_TEXT_LENGTH_MAX} characters.`,
+    `The text fields of a site failover must have 1 to ${FAIL_OVER_TEXT_LENGTH_MAX} characters.`,
   );
 }
 

@@ -249,7 +249,7 @@ class Resend {
     if (found.createdOffset >= forkOffset && !allowsNewTopics) {
       throw new BrokerError(
         'forbidden',
-        `Topic "${topic}" was created after the failover, and may not be the one that had the message. If it is, add --into-new-topics.`,
+        `Topic "${topic}" was created after the site failover, and may not be the one that had the message. If it is, add --into-new-topics.`,
       );
     }
   }

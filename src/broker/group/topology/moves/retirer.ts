@@ -248,7 +248,7 @@ export class Retirer {
       });
     if (heard.get(leaving)?.awaitsReconcile)
       waits.push({
-        what: `the messages that a failover of ${leaving} has lost`,
+        what: `the messages that a site failover of ${leaving} has lost`,
         remedy: `mq-raft site reconcile DIRECTORY... --resend, or abandon them: mq-raft cluster retire ${leaving} --without-reconcile`,
       });
     if (heard.get(leaving)?.awaitsConsumers)

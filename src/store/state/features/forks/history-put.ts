@@ -24,7 +24,7 @@ export interface HistoryPutResult {
 
 export const historyPut = defineCommand(historyPutFormat, {
   summary:
-    'makes a new history count for a broker group, marks its others in that cluster as former, and after a failover rewinds pulls of topics with queues that came from it',
+    'makes a new history count for a broker group, marks its others in that cluster as former, and after a site failover rewinds pulls of topics with queues that came from it',
   apply: (tables, { brokerGroup, clusterId }): HistoryPutResult => {
     const rows = tables.of(histories);
     if (rows.get({ brokerGroup, clusterId }) !== null) return { kind: 'historyPut' };

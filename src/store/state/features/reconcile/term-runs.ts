@@ -32,7 +32,7 @@ const termRunsPutFormat = commandFormat(
 );
 
 export const termRunsPut = defineCommand(termRunsPutFormat, {
-  summary: 'records the first and last entry of the terms around a failover',
+  summary: 'records the first and last entry of the terms around a site failover',
   apply: (tables, { runs }) => {
     for (const run of runs) tables.of(termRuns).put(run);
     return { kind: 'termRunsPut' } as const;
