@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { BrokerErrorCode, OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
 import { MESSAGE_LIMITS } from '../../src/broker/common/limits/messages.ts';
-import { LANE_OPEN_MAX } from '../../src/broker/common/limits/produce.ts';
+import { APPENDS } from '../../src/broker/common/limits/produce.ts';
 import { openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 test('messages of one send are stored in order, next to each other', async () => {
@@ -67,10 +67,10 @@ test('sends to a queue are proposed one behind the other, and what finds no room
   const { send, replica, clock, serve } = await openBroker();
   await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
   replica.commitMode = 'held';
-  const count = LANE_OPEN_MAX + 4;
+  const count = APPENDS.openCountMax + 4;
   const sends = Array.from({ length: count }, () => send({}));
   await clock.advanceSettling(0);
-  equal(replica.openCount, LANE_OPEN_MAX);
+  equal(replica.openCount, APPENDS.openCountMax);
   replica.commitOpen();
   await clock.advanceSettling(0);
   equal(replica.openCount, 1);
@@ -102,6 +102,49 @@ test('a refusal between proposals of a queue leaves no gap', async () => {
     receipts.map(({ queueOffset }) => queueOffset),
     [0, 1, 2],
   );
+});
+
+test('a refused proposal that several queues share leaves a gap in none of them', async () => {
+  const { serve, replica, clock } = await openBroker();
+  await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 2 }, 'topicPut');
+  const sendTo = async (...queueIds: number[]) => {
+    const sends = queueIds.map((queueId) => ({ queueId, messages: [outgoing(), outgoing()] }));
+    const { outcomes } = await serve({ kind: 'sendEach', sends }, 'sentEach');
+    return outcomes.map(({ failure, receipts }) => failure ?? receipts[0]?.queueOffset);
+  };
+  replica.commitMode = 'held';
+  const before = sendTo(0);
+  await clock.advanceSettling(0);
+  replica.refusal = 'busy';
+  deepEqual(await sendTo(0, 1, 0), ['busy', 'busy', 'busy']);
+  replica.refusal = null;
+  const after = sendTo(1, 0, 1);
+  await clock.advanceSettling(0);
+  equal(replica.openCount, 2);
+  replica.commitOpen();
+  deepEqual([await before, await after], [[0], [0, 2, 2]]);
+});
+
+test('a send to a topic that is being deleted does not fail those that came with it', async () => {
+  const { send, serve, replica, clock } = await openBroker();
+  for (const topic of [TOPIC, 'other'])
+    await serve({ kind: 'topicPut', topic, queueCount: 1 }, 'topicPut');
+  replica.commitMode = 'held';
+  const sending = send({});
+  await clock.advanceSettling(0);
+  const deleting = serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
+  await clock.advanceSettling(0);
+  const sends = ['other', TOPIC, 'other'].map((topic) => ({ messages: [outgoing({ topic })] }));
+  const together = serve({ kind: 'sendEach', sends }, 'sentEach');
+  await clock.advanceSettling(0);
+  replica.commitOpen();
+  replica.commitMode = 'auto';
+  deepEqual(
+    (await together).outcomes.map(({ failure, receipts }) => failure ?? receipts[0]?.queueOffset),
+    [0, 'topicNotFound', 1],
+  );
+  await sending;
+  equal((await deleting).existed, true);
 });
 
 test('a refused send leaves no gap', async () => {
@@ -151,12 +194,12 @@ test('a topic does not vanish under a send that is on its way', async () => {
   const { send, serve, replica, clock } = await openBroker();
   await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
   replica.commitMode = 'held';
-  const sending = Array.from({ length: LANE_OPEN_MAX }, () => send({}));
+  const sending = Array.from({ length: APPENDS.openCountMax }, () => send({}));
   const waiting = rejects(send({}), { code: 'topicNotFound' });
   await clock.advanceSettling(0);
   const deleting = serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
   await clock.advanceSettling(0);
-  equal(replica.openCount, LANE_OPEN_MAX);
+  equal(replica.openCount, APPENDS.openCountMax);
   replica.commitOpen();
   replica.commitMode = 'auto';
   await Promise.all(sending);

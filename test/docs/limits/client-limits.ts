@@ -331,7 +331,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
       ],
       ['Pulls of old messages that wait for the disk', count(common.COLD_READS.waitingMax), 'busy'],
       ['Bodies of all calls in progress', size(common.GATEWAY_LIMITS.heldBytesMax), 'busy'],
-      ['Messages that wait for one queue', size(common.LANE_WAITING_BYTES_MAX), 'busy'],
+      ['Messages that wait for one queue', size(common.APPENDS.waitingSizeBytesMax), 'busy'],
     ],
   },
   SHARE_SECTION,

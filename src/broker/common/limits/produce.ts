@@ -59,12 +59,16 @@ export const CLASSIC_REPEATS = {
   hurriedMs: 5_000,
 } as const;
 
-/** Bytes per proposal of a group-commit queue: what fits in one entry of usual size. */
-export const LANE_BATCH_BYTES_MAX = MIB;
-/** Proposals in flight per queue: the next is built while the last is replicated. */
-export const LANE_OPEN_MAX = 8;
-/** Bytes waiting in one queue while its proposals are in flight. */
-export const LANE_WAITING_BYTES_MAX = 32 * MIB;
+/** Bounds of the leader's appends to its queues. */
+export const APPENDS = {
+  /** Jobs share a proposal up to this size, which fits in the smallest segment. */
+  jointSizeBytesMax: 48 * KIB,
+  /** A queue's next jobs wait while it has this many in the replica, or this many bytes. */
+  openCountMax: 256,
+  openSizeBytesMax: 8 * MIB,
+  /** Bytes that wait in one queue. */
+  waitingSizeBytesMax: 32 * MIB,
+} as const;
 
 /** Bounds for combining simultaneous sends into one call. */
 export const JOINT_CALLS = {

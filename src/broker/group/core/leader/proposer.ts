@@ -113,19 +113,23 @@ export class Proposer {
       if (stall !== null) throw brokerError('secondSiteMissing', { why: stall });
       throw rejection(outcome.why, proposal.records.length);
     }
-    const [first, ...others] = outcome.results;
-    assert(first !== undefined, 'a proposal has results');
-    assert(outcome.results.length === batch.count, 'each record has one result', () => ({
+    const { results } = outcome;
+    assert(isNotEmpty(results), 'a proposal has results');
+    assert(results.length === batch.count, 'each record has one result', () => ({
       records: batch.count,
-      results: outcome.results.length,
+      results: results.length,
     }));
-    return [first, ...others];
+    return results;
   }
 
   async proposeCommand(term: Term, command: Command): Promise<RecordResult> {
     const [result] = await this.propose(term, [commandRecord(command)]);
     return result;
   }
+}
+
+function isNotEmpty<T>(items: readonly T[]): items is readonly [T, ...T[]] {
+  return items.length > 0;
 }
 
 function rejection(why: 'notLeader' | RefusalReason, sizeBytes: number): Error {

@@ -5,10 +5,12 @@
  * Invariant: a queue's next offset is that of the applied state, plus the messages of earlier queued proposals of the
  * same leadership (Replica.propose). Either those are applied first, or the leadership has ended and later ones are not
  * applied either. A refused proposal is not queued and leaves no gap.
+ *
+ * Jobs are proposed at once, and those that come together share a proposal. Only a queue that has much on its way makes
+ * its next jobs wait, so that it cannot fill the replica's queue for all others.
  */
 
 import { assert } from '../../../../base/assert.ts';
-import { InFlightMap } from '../../../../base/in-flight-map.ts';
 import { advance, type QueueOffset, type Term } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import type { HostAddress } from '../../../../protocol/message/host-address.ts';
@@ -17,11 +19,8 @@ import type { QueuePlace } from '../../../../protocol/message-contents.ts';
 import type { DraftRecord } from '../../../../protocol/message-draft.ts';
 import { queueElsewhere } from '../../../../protocol/stored-elsewhere.ts';
 import type { DerivedState, RecordResult } from '../../../../store/state/derived-state.ts';
-import type { Addressee } from '../../../../store/state/features/holds/outbound.ts';
-import { BrokerError } from '../../../common/broker-api.ts';
 import { LeadershipLost } from '../../../common/leadership-lost.ts';
-import { LANE_OPEN_MAX } from '../../../common/limits/produce.ts';
-import { GroupCommitQueue } from './group-commit-queue.ts';
+import { APPENDS as LIMITS } from '../../../common/limits/produce.ts';
 import type { LeaderTime } from './leader-time.ts';
 import { outboundJobOf } from './outbound-job.ts';
 import type { Proposer } from './proposer.ts';
@@ -59,28 +58,46 @@ export interface Appended {
   readonly others: readonly RecordResult[];
 }
 
-type Lane = GroupCommitQueue<AppendJob, Appended | BrokerError>;
-
-interface AppendBatch {
-  readonly jobs: readonly AppendJob[];
-  readonly tail: QueueTail;
-  readonly onQueued: () => void;
+/** A job for a queue. One of its methods is called, once; neither throws. */
+export interface Append {
+  readonly topic: string;
+  readonly queueId: number;
+  readonly job: AppendJob;
+  resolve(appended: Appended): void;
+  reject(error: unknown): void;
 }
 
-interface PlacedRecords {
-  readonly records: RecordBatch;
-  /** The queue's next offset after this job. */
-  readonly nextOffset: QueueOffset;
-  readonly storeTimestampMs: number;
+/** The jobs of one queue. It exists only while it has some. */
+interface Lane {
+  readonly waiting: Append[];
+  waitingBytes: number;
+  /** The jobs that no longer wait, and have not ended. */
+  openCount: number;
+  openBytes: number;
+  tail: QueueTail | null;
 }
 
-/** Where a queue will end when its open proposals are applied. */
+interface OpenAppend {
+  readonly append: Append;
+  readonly lane: Lane;
+}
+
+/** Where a queue will end when its queued proposals are applied. */
 interface QueueTail {
   readonly term: Term;
-  /** Queued proposals that have not settled. */
-  openCount: number;
+  /** The jobs in those proposals. */
+  jobCount: number;
   nextOffset: QueueOffset;
   storeTimestampMs: number;
+}
+
+/** A job in a proposal. */
+interface Placed extends OpenAppend {
+  /** What is proposed for it. That differs from its own job if the queue is not open here. */
+  readonly job: AppendJob;
+  readonly tail: QueueTail;
+  readonly firstOffset: QueueOffset;
+  readonly nextOffset: QueueOffset;
 }
 
 export class QueueAppender {
@@ -89,8 +106,9 @@ export class QueueAppender {
   readonly #time: LeaderTime;
   readonly #fence: QueueFence;
   readonly #reserved: ReservedNames;
-  readonly #lanes = new InFlightMap<string, Lane>();
-  /** Topics that are being deleted, with the number of lanes that still run. */
+  /** By topic and queue. */
+  readonly #lanes = new Map<string, Map<number, Lane>>();
+  /** Topics that are being deleted. */
   readonly #closing = new Map<string, { onIdle: () => void }>();
 
   constructor(state: DerivedState, proposer: Proposer, time: LeaderTime, fence: QueueFence) {
@@ -102,15 +120,26 @@ export class QueueAppender {
   }
 
   append(topic: string, queueId: number, job: AppendJob): Promise<Appended> {
-    if (this.#reserved.has(topic))
-      return Promise.reject(brokerError('topicBeingCreated', { topic }));
-    const key = laneKey(topic, queueId);
-    let lane = this.#lanes.get(key);
-    if (lane === undefined) {
-      lane = this.#openLane(topic, queueId, key);
-      this.#lanes.set(key, lane);
+    return new Promise((resolve, reject) =>
+      this.appendAll([{ topic, queueId, job, resolve, reject }]),
+    );
+  }
+
+  /** The jobs of one queue keep their order. If the replica refuses a proposal, all jobs in it fail. */
+  appendAll(appends: readonly Append[]): void {
+    let joint: OpenAppend[] = [];
+    let sizeBytes = 0;
+    for (const append of appends) {
+      const lane = this.#enter(append);
+      if (lane === null) continue;
+      if (joint.length > 0 && sizeBytes + append.job.sizeBytes > LIMITS.jointSizeBytesMax) {
+        this.#propose(joint);
+        [joint, sizeBytes] = [[], 0];
+      }
+      joint.push({ append, lane });
+      sizeBytes += append.job.sizeBytes;
     }
-    return lane.run(job, job.sizeBytes).then(unlessRefused);
+    if (joint.length > 0) this.#propose(joint);
   }
 
   /**
@@ -135,86 +164,138 @@ export class QueueAppender {
   }
 
   isAppending(topic: string): boolean {
-    const prefix = laneKey(topic, '');
-    for (const key of this.#lanes.keys()) if (key.startsWith(prefix)) return true;
-    return false;
+    return this.#lanes.has(topic);
   }
 
-  #openLane(topic: string, queueId: number, key: string): Lane {
-    let tail: QueueTail | null = null;
-    return new GroupCommitQueue(
-      (jobs, onQueued) => {
-        tail = this.#tailOf(topic, queueId, tail);
-        const batch = { jobs, tail, onQueued };
-        const owner = this.#fence.ownerElsewhere(topic, queueId);
-        return owner === null
-          ? this.#flush(topic, queueId, batch)
-          : this.#flushFenced(topic, { queueId, ...owner }, batch);
-      },
-      () => {
-        this.#lanes.delete(key);
-        if (!this.isAppending(topic)) this.#closing.get(topic)?.onIdle();
-      },
-      LANE_OPEN_MAX,
+  /** @returns the lane in which the job is open; null if it waits or is refused */
+  #enter(append: Append): Lane | null {
+    const { topic, job } = append;
+    if (this.#reserved.has(topic)) {
+      append.reject(brokerError('topicBeingCreated', { topic }));
+      return null;
+    }
+    const lane = this.#laneOf(append);
+    if (lane.waiting.length === 0 && hasRoom(lane)) {
+      open(lane, job);
+      return lane;
+    }
+    const [sizeBytes, sizeBytesMax] = [lane.waitingBytes, LIMITS.waitingSizeBytesMax];
+    if (sizeBytes + job.sizeBytes > sizeBytesMax) {
+      append.reject(brokerError('queueBytesWaitingMax', { sizeBytes, sizeBytesMax }));
+      return null;
+    }
+    lane.waiting.push(append);
+    lane.waitingBytes += job.sizeBytes;
+    return null;
+  }
+
+  #laneOf({ topic, queueId }: Append): Lane {
+    let lanes = this.#lanes.get(topic);
+    if (lanes === undefined) {
+      lanes = new Map();
+      this.#lanes.set(topic, lanes);
+    }
+    let lane = lanes.get(queueId);
+    if (lane === undefined) {
+      lane = { waiting: [], waitingBytes: 0, openCount: 0, openBytes: 0, tail: null };
+      lanes.set(queueId, lane);
+    }
+    return lane;
+  }
+
+  /** Called once for each open job, and never while a proposal is being put together. */
+  #leave({ append: { topic, queueId, job }, lane }: OpenAppend): void {
+    lane.openCount--;
+    lane.openBytes -= job.sizeBytes;
+    while (lane.waiting.length > 0 && hasRoom(lane)) this.#propose(takeWaiting(lane));
+    if (lane.openCount > 0) return;
+    const lanes = this.#lanes.get(topic)!; // it has this lane
+    lanes.delete(queueId);
+    if (lanes.size > 0) return;
+    this.#lanes.delete(topic);
+    this.#closing.get(topic)?.onIdle();
+  }
+
+  #propose(joint: readonly OpenAppend[]): void {
+    const placed: Placed[] = [];
+    const nowMs = this.#time.nowMs();
+    for (const each of joint) {
+      try {
+        placed.push(this.#place(each, nowMs));
+      } catch (error) {
+        each.append.reject(error);
+        queueMicrotask(() => this.#leave(each));
+      }
+    }
+    if (placed.length === 0) return;
+    let isQueued = false;
+    const applying = this.#apply(placed, () => {
+      isQueued = true;
+    });
+    if (!isQueued) for (const each of placed.toReversed()) withdraw(each);
+    const end = (tell: (each: Placed, at: number) => void): void => {
+      for (const { tail } of isQueued ? placed : []) tail.jobCount--;
+      placed.forEach(tell);
+      for (const each of placed) this.#leave(each);
+    };
+    // The promise of `then` rejects only on a bug, which ends the process.
+    void applying.then(
+      (all) => end(({ append }, at) => append.resolve(all[at]!)), // one for each
+      (error: unknown) => end(({ append }) => append.reject(error)),
     );
   }
 
-  /** Appends nothing to the queue. Each job is refused, or proceeds without the queue. */
-  async #flushFenced(
-    topic: string,
-    to: Addressee,
-    batch: AppendBatch,
-  ): Promise<readonly (Appended | BrokerError)[]> {
-    const refusal = queueElsewhere(topic, to.queueId, to);
-    const nowMs = this.#time.nowMs();
-    const changed = batch.jobs.map((job) => {
-      if (job.whenMoved === 'ignore') return job;
-      if (job.whenMoved !== 'passOn' || to.brokerGroup === '') return null;
-      return { term: job.term, messages: [], ...outboundJobOf(job, topic, to, nowMs) };
-    });
-    const jobs = changed.filter((job) => job !== null);
-    const results =
-      jobs.length === 0 ? [] : await this.#flush(topic, to.queueId, { ...batch, jobs });
-    let next = 0;
-    return changed.map((job, at) => {
-      if (job === null) return refusal;
-      const { others } = results[next++]!; // one for each job
-      return { stored: [], others: others.slice(0, batch.jobs[at]?.commands.length) };
-    });
-  }
-
-  /** The batch fails as a whole: its jobs were decided in the same leadership or are all outdated. */
-  async #flush(topic: string, queueId: number, batch: AppendBatch): Promise<readonly Appended[]> {
-    const { jobs, tail } = batch;
-    if (jobs.some((job) => job.term !== tail.term)) throw new LeadershipLost();
+  /** Gives the job its offsets. @throws BrokerError, LeadershipLost */
+  #place({ append, lane }: OpenAppend, nowMs: number): Placed {
+    const { topic, queueId } = append;
+    const tail = this.#tailOf(topic, queueId, lane.tail, nowMs);
+    lane.tail = tail;
+    const job = this.#jobHere(append, nowMs);
+    if (job.term !== tail.term) throw new LeadershipLost();
     const config = this.#state.topic(topic);
-    if (config === null || this.#closing.has(topic)) {
-      throw brokerError('topicDeleted', { topic });
-    }
-    if (queueId >= config.queueCount) {
-      throw brokerError('queueNotHere', { topic, queueId });
-    }
-    const end = this.#recordsOf(queueId, jobs, tail);
-    const hasMessages = end.nextOffset > tail.nextOffset;
-    let isQueued = false;
-    try {
-      const results = await this.#proposer.proposeBatch(tail.term, end.records, () => {
-        isQueued = true;
-        tail.openCount++;
-        tail.nextOffset = end.nextOffset;
-        tail.storeTimestampMs = end.storeTimestampMs;
-        batch.onQueued();
-      });
-      if (hasMessages) this.#fence.assertInSpan(topic, queueId, end.nextOffset);
-      return split(jobs, results);
-    } finally {
-      if (isQueued) tail.openCount--;
-    }
+    if (config === null || this.#closing.has(topic)) throw brokerError('topicDeleted', { topic });
+    if (queueId >= config.queueCount) throw brokerError('queueNotHere', { topic, queueId });
+    const firstOffset = tail.nextOffset;
+    const count = job.messages.length + (job.drafts?.records.length ?? 0);
+    const nextOffset = advance(firstOffset, count);
+    tail.nextOffset = nextOffset;
+    tail.storeTimestampMs = Math.max(nowMs, tail.storeTimestampMs);
+    tail.jobCount++;
+    return { append, lane, job, tail, firstOffset, nextOffset };
   }
 
-  #tailOf(topic: string, queueId: number, known: QueueTail | null): QueueTail {
+  /** A job for a queue that is not open here proceeds without the queue, if it may. @throws BrokerError */
+  #jobHere({ topic, queueId, job }: Append, nowMs: number): AppendJob {
+    const owner = this.#fence.ownerElsewhere(topic, queueId);
+    if (owner === null || job.whenMoved === 'ignore') return job;
+    if (job.whenMoved !== 'passOn' || owner.brokerGroup === '')
+      throw queueElsewhere(topic, queueId, owner);
+    const outbound = outboundJobOf(job, topic, { queueId, ...owner }, nowMs);
+    return { term: job.term, messages: [], ...outbound };
+  }
+
+  /** @param placed of one leadership. @param onQueued runs before this returns, unless the proposal is refused */
+  async #apply(placed: readonly Placed[], onQueued: () => void): Promise<readonly Appended[]> {
+    const records = new RecordBatch(placed.reduce((sum, { job }) => sum + job.sizeBytes, 0));
+    for (const each of placed) writeJob(records, each);
+    const { term } = placed[0]!.tail; // a proposal has a job
+    const results = await this.#proposer.proposeBatch(term, records, onQueued);
+    let at = 0;
+    return placed.map(({ append, job, firstOffset, nextOffset }) => {
+      if (nextOffset > firstOffset)
+        this.#fence.assertInSpan(append.topic, append.queueId, nextOffset);
+      const stored = results.slice(at, at + nextOffset - firstOffset);
+      assert(stored.every(isStored), 'a message record stores a message');
+      at += stored.length;
+      const others = results.slice(at, at + append.job.commands.length);
+      at += job.commands.length;
+      return { stored, others };
+    });
+  }
+
+  #tailOf(topic: string, queueId: number, known: QueueTail | null, nowMs: number): QueueTail {
     const term = this.#proposer.requireTerm();
-    if (known?.term === term && known.openCount > 0) return known;
+    if (known?.term === term && known.jobCount > 0) return known;
     const nextOffset = this.#state.queueRange(topic, queueId).next;
     if (known?.term === term) {
       assert(known.nextOffset === nextOffset, 'settled proposals are in the applied state', () => ({
@@ -224,36 +305,9 @@ export class QueueAppender {
         nextOffset,
       }));
     }
-    const storeTimestampMs = this.#lastStoredMs(topic, queueId);
-    return { term, openCount: 0, nextOffset, storeTimestampMs };
-  }
-
-  #recordsOf(queueId: number, jobs: readonly AppendJob[], tail: QueueTail): PlacedRecords {
-    let nextOffset = tail.nextOffset;
-    const storeTimestampMs = Math.max(this.#time.nowMs(), tail.storeTimestampMs);
-    const records = new RecordBatch(jobs.reduce((sum, job) => sum + job.sizeBytes, 0));
-    for (const job of jobs) {
-      for (const message of job.messages) {
-        const place = { queueId, queueOffset: nextOffset, storeTimestampMs };
-        if (message instanceof Uint8Array) records.addHeld(message, place);
-        else records.addMessage(message(place));
-        nextOffset = advance(nextOffset, 1);
-      }
-      if (job.drafts !== undefined) {
-        const { storeHost } = job.drafts;
-        for (const { view, layout } of job.drafts.records) {
-          records.addDraft(view, layout, {
-            queueId,
-            queueOffset: nextOffset,
-            storeTimestampMs,
-            storeHost,
-          });
-          nextOffset = advance(nextOffset, 1);
-        }
-      }
-      for (const command of job.commands) records.add(command);
-    }
-    return { records, nextOffset, storeTimestampMs };
+    const isLatest = nowMs >= this.#state.tables.messageList.newestStoreTimestampMs;
+    const storeTimestampMs = isLatest ? nowMs : this.#lastStoredMs(topic, queueId);
+    return { term, jobCount: 0, nextOffset, storeTimestampMs };
   }
 
   /** Store times of a queue never fall, even when the former leader's clock was ahead of ours. */
@@ -264,27 +318,53 @@ export class QueueAppender {
   }
 }
 
-function unlessRefused(result: Appended | BrokerError): Appended {
-  if (result instanceof BrokerError) throw result;
-  return result;
+function hasRoom({ openCount, openBytes }: Lane): boolean {
+  return openCount < LIMITS.openCountMax && openBytes < LIMITS.openSizeBytesMax;
 }
 
-function split(jobs: readonly AppendJob[], results: readonly RecordResult[]): readonly Appended[] {
-  let at = 0;
-  return jobs.map((job) => {
-    const messageCount = job.messages.length + (job.drafts?.records.length ?? 0);
-    const stored = results.slice(at, at + messageCount).map((result) => {
-      assert(result.kind === 'messageStored', 'a message record stores a message');
-      return result;
-    });
-    at += stored.length;
-    const others = results.slice(at, at + job.commands.length);
-    at += others.length;
-    return { stored, others };
-  });
+function open(lane: Lane, { sizeBytes }: AppendJob): void {
+  lane.openCount++;
+  lane.openBytes += sizeBytes;
 }
 
-function laneKey(topic: string, queueId: number | ''): string {
-  // Names have no blanks.
-  return `${topic} ${queueId}`;
+/** Opens as many waiting jobs as fit in one proposal, and at least one. */
+function takeWaiting(lane: Lane): readonly OpenAppend[] {
+  let [count, sizeBytes] = [0, 0];
+  for (const { job } of lane.waiting) {
+    if (count > 0 && sizeBytes + job.sizeBytes > LIMITS.jointSizeBytesMax) break;
+    open(lane, job);
+    sizeBytes += job.sizeBytes;
+    count++;
+  }
+  lane.waitingBytes -= sizeBytes;
+  return lane.waiting.splice(0, count).map((append) => ({ append, lane }));
+}
+
+function withdraw({ tail, firstOffset }: Placed): void {
+  tail.nextOffset = firstOffset;
+  tail.jobCount--;
+}
+
+function writeJob(records: RecordBatch, { append, job, tail, firstOffset }: Placed): void {
+  const { queueId } = append;
+  const { storeTimestampMs } = tail;
+  let queueOffset = firstOffset;
+  for (const message of job.messages) {
+    const place = { queueId, queueOffset, storeTimestampMs };
+    if (message instanceof Uint8Array) records.addHeld(message, place);
+    else records.addMessage(message(place));
+    queueOffset = advance(queueOffset, 1);
+  }
+  if (job.drafts !== undefined) {
+    const place = { queueId, queueOffset, storeTimestampMs, storeHost: job.drafts.storeHost };
+    for (const { view, layout } of job.drafts.records) {
+      records.addDraft(view, layout, place);
+      place.queueOffset = advance(place.queueOffset, 1);
+    }
+  }
+  for (const command of job.commands) records.add(command);
+}
+
+function isStored(result: RecordResult): result is MessageStored {
+  return result.kind === 'messageStored';
 }

@@ -9,8 +9,8 @@ import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { ShownQueue } from '../../../../store/state/features/forks/shown-queue.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import type { BrokerCounters } from '../../../common/counters.ts';
-import { JOINT_CALLS } from '../../../common/limits/produce.ts';
-import type { QueueAppender } from '../../core/leader/queue-appender.ts';
+import { APPENDS } from '../../../common/limits/produce.ts';
+import type { Append, Appended, QueueAppender } from '../../core/leader/queue-appender.ts';
 import type { StandbyLag } from '../../core/standby/standby-lag.ts';
 import type { Claims } from './claims.ts';
 import { type DelayedSends, placesOfDelayed } from './delayed-sends.ts';
@@ -27,11 +27,11 @@ export interface ProposedSendsOptions {
   readonly storeAddress: HostAddress;
 }
 
-/** The sends that go into one entry. */
-interface Append {
+/** Sends for one queue that are stored together. */
+interface Party {
   readonly topic: string;
   readonly queueId: number;
-  /** A send with held messages has an append of its own. */
+  /** A send with held messages is a party of its own. */
   readonly delayed: DelayedSends | null;
   readonly sends: PendingSend[];
   readonly attempts: Attempt[];
@@ -45,11 +45,14 @@ interface Append {
 export class ProposedSends {
   readonly #options: ProposedSendsOptions;
   readonly #term: Term;
-  readonly #appends: Append[] = [];
-  /** The last append of each topic and queue, while it can take another send. */
-  readonly #open = new Map<string, (Append | undefined)[]>();
+  readonly #parties: Party[] = [];
+  /** The last party of each topic and queue. */
+  readonly #last = new Map<string, (Party | undefined)[]>();
   readonly #settled: Promise<void>;
   #onSettled = (): void => {};
+  #openCount = 0;
+  /** What ended a party and is no refusal: a lost leadership, or a bug. */
+  readonly #failures: unknown[] = [];
 
   constructor(options: ProposedSendsOptions, term: Term) {
     this.#options = options;
@@ -69,43 +72,45 @@ export class ProposedSends {
     const { claims, standbys, state, storeAddress } = this.#options;
     const queued = delayed === null ? fresh : fresh.filter((each) => !delayed.has(each));
     const records = queued.map((attempt) => attempt.recordIn(state));
+    let sizeBytes = 0;
+    for (const { layout } of records) sizeBytes += placedSizeOf(layout, storeAddress);
     standbys.admit(fresh.length);
-    const append = this.#appendFor(send, queueId, delayed);
-    append.sends.push(send);
-    append.duplicateCount += send.attempts.length - fresh.length;
+    const party = this.#partyFor(send.topic, queueId, delayed, sizeBytes);
+    party.sends.push(send);
+    party.sizeBytes += sizeBytes;
+    party.duplicateCount += send.attempts.length - fresh.length;
     for (const attempt of fresh) {
       const wasClaimed = claims.add(attempt, this.#settled);
-      if (wasClaimed || attempt.isIdKnown) append.takenIdCount++;
-      append.attempts.push(attempt);
+      if (wasClaimed || attempt.isIdKnown) party.takenIdCount++;
+      party.attempts.push(attempt);
     }
-    for (const record of records) {
-      append.records.push(record);
-      append.sizeBytes += placedSizeOf(record.layout, storeAddress);
-    }
+    for (const record of records) party.records.push(record);
   }
 
+  /** Rejects only after all parties have ended: a caller that hears of a lost leadership sends everything again. */
   async propose(): Promise<void> {
-    try {
-      await allEnded(this.#appends.map((append) => this.#append(append)));
-    } finally {
-      this.#onSettled();
-    }
+    this.#openCount = this.#parties.length;
+    if (this.#openCount === 0) return;
+    this.#options.appender.appendAll(this.#parties.map((party) => this.#appendOf(party)));
+    await this.#settled;
+    if (this.#failures.length > 0) throw this.#failures[0];
   }
 
-  #appendFor(send: PendingSend, queueId: number, delayed: DelayedSends | null): Append {
-    const { topic, attempts } = send;
-    let queues = this.#open.get(topic);
+  #partyFor(
+    topic: string,
+    queueId: number,
+    delayed: DelayedSends | null,
+    sizeBytes: number,
+  ): Party {
+    let queues = this.#last.get(topic);
     if (queues === undefined) {
       queues = [];
-      this.#open.set(topic, queues);
+      this.#last.set(topic, queues);
     }
-    const mayShare =
-      delayed === null &&
-      attempts.length === 1 &&
-      attempts[0]!.bodySizeBytes <= JOINT_CALLS.sendSizeBytesMax;
-    const open = queues[queueId];
-    if (mayShare && open !== undefined && open.sizeBytes < JOINT_CALLS.sizeBytesMax) return open;
-    const append: Append = {
+    const last = queues[queueId];
+    const mayShare = delayed === null && last?.delayed === null;
+    if (mayShare && last.sizeBytes + sizeBytes <= APPENDS.jointSizeBytesMax) return last;
+    const party: Party = {
       topic,
       queueId,
       delayed,
@@ -116,38 +121,54 @@ export class ProposedSends {
       takenIdCount: 0,
       duplicateCount: 0,
     };
-    this.#appends.push(append);
-    queues[queueId] = mayShare ? append : undefined;
-    return append;
+    this.#parties.push(party);
+    queues[queueId] = party;
+    return party;
   }
 
-  async #append(append: Append): Promise<void> {
-    const { appender, claims, counters, recent, standbys, state, storeAddress } = this.#options;
-    const { topic, queueId, delayed, sends, attempts, records } = append;
+  #appendOf(party: Party): Append {
+    const { topic, queueId, delayed, records } = party;
     const commands = delayed === null ? [] : [...delayed.values()].flat();
-    const sizeBytes = commands.reduce((sum, { bytes }) => sum + bytes.length, append.sizeBytes);
-    const drafts = { records, storeHost: storeAddress };
-    const job = { term: this.#term, messages: [], drafts, commands, sizeBytes };
-    try {
-      const { stored, others } = await appender.append(topic, queueId, job);
-      const chosenQueueId = sends[0]?.queueId === undefined ? null : queueId;
-      const held = delayed === null ? null : placesOfDelayed(state, delayed, others, chosenQueueId);
-      let next = 0;
-      const queue = state.shownQueue(topic, queueId);
-      for (const attempt of attempts) {
-        const place = held?.get(attempt) ?? shownPlaceOf(queue, stored[next++]!); // one for each that is not held
-        attempt.place = place;
-        recent.add(attempt, place);
-      }
-      counters.sent += attempts.length;
-      counters.sentDuplicates += append.duplicateCount;
-      counters.sentWithTakenId += append.takenIdCount;
-    } catch (error) {
-      for (const send of sends) refuse(send, error);
-    } finally {
-      standbys.settle(attempts.length);
-      for (const attempt of attempts) claims.release(attempt);
+    const sizeBytes = commands.reduce((sum, { bytes }) => sum + bytes.length, party.sizeBytes);
+    const drafts = { records, storeHost: this.#options.storeAddress };
+    return {
+      topic,
+      queueId,
+      job: { term: this.#term, messages: [], drafts, commands, sizeBytes },
+      resolve: (appended) => {
+        this.#tellPlaces(party, appended);
+        this.#end(party);
+      },
+      reject: (error) => {
+        if (error instanceof BrokerError) for (const send of party.sends) send.refusal = error;
+        else this.#failures.push(error);
+        this.#end(party);
+      },
+    };
+  }
+
+  #tellPlaces(party: Party, { stored, others }: Appended): void {
+    const { counters, recent, state } = this.#options;
+    const { topic, queueId, delayed, sends, attempts } = party;
+    const chosenQueueId = sends[0]?.queueId === undefined ? null : queueId;
+    const held = delayed === null ? null : placesOfDelayed(state, delayed, others, chosenQueueId);
+    let next = 0;
+    const queue = state.shownQueue(topic, queueId);
+    for (const attempt of attempts) {
+      const place = held?.get(attempt) ?? shownPlaceOf(queue, stored[next++]!); // one for each that is not held
+      attempt.place = place;
+      recent.add(attempt, place);
     }
+    counters.sent += attempts.length;
+    counters.sentDuplicates += party.duplicateCount;
+    counters.sentWithTakenId += party.takenIdCount;
+  }
+
+  #end({ attempts }: Party): void {
+    const { claims, standbys } = this.#options;
+    standbys.settle(attempts.length);
+    for (const attempt of attempts) claims.release(attempt);
+    if (--this.#openCount === 0) this.#onSettled();
   }
 }
 
