@@ -347,11 +347,11 @@ export class Broker {
     const nowMs = this.#context.clock.monotonicMs();
     const { traffic } = this.counters;
     const isLeading = this.#context.replica.leadership() !== null;
-    for (const [topic, { messageCount, sizeBytes }] of storedVolumes(results)) {
+    for (const [topic, { messageCount, sizeBytes, queueIds }] of storedVolumes(results)) {
       traffic.store(topic, messageCount, sizeBytes, nowMs);
       if (isLeading) traffic.recent.add({ kind: 'stored', topic }, messageCount, sizeBytes, nowMs);
       this.#receive.wakeTopic(topic);
-      this.#pulling.onStored(topic);
+      this.#pulling.onStored(topic, queueIds);
     }
     this.#holding.onApplied(results);
   }

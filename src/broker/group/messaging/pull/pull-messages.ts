@@ -36,14 +36,16 @@ import type { QueueReader } from './queue-reader.ts';
 import { rewindBroadcaster } from './reused-offsets.ts';
 import { requireCheckedTopic } from './topic-numbers.ts';
 
+type Wake = (error?: Error) => void;
+
 export class PullMessages {
   readonly #context: GroupContext;
   readonly #turns: PullTurns;
   readonly #reader: QueueReader;
   readonly #places: PullPlaces;
   readonly #gate: ConversionGate;
-  /** The waiting pulls of each topic, each with a test of whether its queue has grown. */
-  readonly #waiting = new Map<string, Map<(error?: Error) => void, () => boolean>>();
+  /** The waiting pulls, by topic and queue. */
+  readonly #waiting = new Map<string, Map<number, Set<Wake>>>();
   readonly #room = new WaitingRoom(LEADER_SHARES.pulls);
 
   constructor(context: GroupContext, turns: PullTurns, reader: QueueReader, places: PullPlaces) {
@@ -154,19 +156,20 @@ export class PullMessages {
     }
   }
 
-  wakeTopic(topic: string): void {
-    for (const wake of [...(this.#waiting.get(topic)?.keys() ?? [])]) wake();
+  wakeTopic(topic: string, error?: Error): void {
+    const queues = [...(this.#waiting.get(topic)?.values() ?? [])];
+    for (const wake of queues.flatMap((waiting) => [...waiting])) wake(error);
   }
 
-  /** Does not wake the pulls of other queues: a topic may have a thousand for each group. */
-  onStored(topic: string): void {
-    for (const [wake, hasGrown] of this.#waiting.get(topic) ?? []) if (hasGrown()) wake();
+  /** Does not look at the pulls of other queues: a topic may have a thousand for each group. */
+  onStored(topic: string, queueIds: readonly number[]): void {
+    const queues = this.#waiting.get(topic);
+    if (queues === undefined) return;
+    for (const queueId of queueIds) for (const wake of queues.get(queueId) ?? []) wake();
   }
 
   failAll(error: Error): void {
-    for (const waiting of [...this.#waiting.values()]) {
-      for (const wake of [...waiting.keys()]) wake(error);
-    }
+    for (const topic of [...this.#waiting.keys()]) this.wakeTopic(topic, error);
   }
 
   async #noteReader(request: LocalPull): Promise<void> {
@@ -254,15 +257,15 @@ export class PullMessages {
   /** Resolves on a new message in the queue, on timeout, or if the client has gone. */
   somethingNew(request: LocalPull, leftMs: number, signal: AbortSignal): Promise<void> {
     const { topic, queueId } = request;
-    const waiting = this.#waiting.get(topic) ?? new Map();
-    const endOf = () => this.#context.replica.state.queueRange(topic, queueId).next;
-    const end = endOf();
     const leave = this.#room.enter(request);
-    this.#waiting.set(topic, waiting);
+    const queues = this.#waiting.get(topic) ?? new Map<number, Set<Wake>>();
+    const waiting = queues.get(queueId) ?? new Set<Wake>();
+    this.#waiting.set(topic, queues.set(queueId, waiting));
     return new Promise((resolve, reject) => {
       const wake = (error?: Error): void => {
         assert(waiting.delete(wake), 'a pull is woken once');
-        if (waiting.size === 0 && this.#waiting.get(topic) === waiting) this.#waiting.delete(topic);
+        if (waiting.size === 0) queues.delete(queueId);
+        if (queues.size === 0) this.#waiting.delete(topic);
         leave();
         timer.cancel();
         signal.removeEventListener('abort', onAbort);
@@ -272,7 +275,7 @@ export class PullMessages {
       const onAbort = (): void => wake();
       const timer = this.#context.clock.setTimer(leftMs, wake);
       signal.addEventListener('abort', onAbort, { once: true });
-      waiting.set(wake, () => endOf() !== end);
+      waiting.add(wake);
     });
   }
 }

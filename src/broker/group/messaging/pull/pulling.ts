@@ -257,11 +257,11 @@ export class Pulling {
 
   wakeTopic(topic: string): void {
     this.pulls.wakeTopic(topic);
-    this.onStored(topic);
+    this.onStored(topic, []);
   }
 
-  onStored(topic: string): void {
-    this.pulls.onStored(topic);
+  onStored(topic: string, queueIds: readonly number[]): void {
+    this.pulls.onStored(topic, queueIds);
     const group = groupOfRetryTopic(topic);
     if (group !== null) this.retries.onChange(group);
   }
