@@ -140,15 +140,16 @@ export class SendBatcher {
     const ready = this.#ready;
     this.#ready = new Set();
     const calls: Call[] = [];
+    const nowMs = this.#options.clock.monotonicMs();
     for (const lane of ready) {
-      if (lane.pause === null && lane.waiting.length > 0) this.#load(lane, calls);
+      if (lane.pause === null && lane.waiting.length > 0) this.#load(lane, calls, nowMs);
       if (lane.waiting.length === 0) this.#wake(lane);
     }
     for (const call of calls) void this.#run(call); // rejects only on a bug, which ends the process
   }
 
   /** Moves the sends that may leave into the calls. */
-  #load(lane: Lane, calls: Call[]): void {
+  #load(lane: Lane, calls: Call[], nowMs: number): void {
     const layout = this.#options.layout(lane.topic);
     if (typeof lane.key !== 'number' && isFixed(layout)) {
       this.#moveToQueues(lane.topic, layout);
@@ -161,11 +162,11 @@ export class SendBatcher {
     const target = lane.waiting.some(hasReturned) ? { ...usual, mayOverlap: false } : usual;
     if (lane.openCount > 0 && !target.mayOverlap) return;
     lane.mayOverlap = target.mayOverlap;
-    const waiting = this.#takeHopeful(lane, target.isFixed && queue === undefined);
+    const waiting = this.#takeHopeful(lane, target.isFixed && queue === undefined, nowMs);
     const epoch = lane.hint?.epoch ?? queue?.epoch ?? 0;
     let call = calls.findLast((each) => isSameTarget(each, target));
     let share: Share | null = null;
-    for (const [at, queued] of waiting.entries()) {
+    for (const queued of waiting) {
       const sizeBytes = queued.send.drafts.length + ENTRY_MARK_LENGTH_MAX;
       const firstDeadlineMs = queued.send.context.deadlineAtMonotonicMs;
       const isOnlyCall = share !== null && !target.mayOverlap;
@@ -175,7 +176,7 @@ export class SendBatcher {
         (isOnlyCall ||
           Math.abs(firstDeadlineMs - call.firstDeadlineMs) <= JOINT_CALLS.deadlineMsMax);
       if (!fits && isOnlyCall) {
-        lane.waiting = waiting.slice(at);
+        lane.waiting = waiting.slice(waiting.indexOf(queued));
         return;
       }
       if (call === undefined || !fits) {
@@ -224,11 +225,11 @@ export class SendBatcher {
   }
 
   /** Empties the lane. @returns its sends in their order, without those that have ended here */
-  #takeHopeful(lane: Lane, isDeleted: boolean): QueuedSend[] {
+  #takeHopeful(lane: Lane, isDeleted: boolean, nowMs: number): QueuedSend[] {
     const { waiting, topic } = lane;
     if (!lane.isSorted) waiting.sort((a, b) => a.number - b.number);
-    Object.assign(lane, { waiting: [], isSorted: true });
-    const nowMs = this.#options.clock.monotonicMs();
+    lane.waiting = [];
+    lane.isSorted = true;
     return waiting.filter((queued) => {
       const { context } = queued.send;
       // The signal of a gRPC call is made on first use.
@@ -244,9 +245,10 @@ export class SendBatcher {
 
   async #run(call: Call): Promise<void> {
     const { ask, groupId, locate } = this.#options;
-    const sends = ([] as QueuedSend[]).concat(...call.shares.map((share) => share.sends));
-    // In the order of their arrival, the drafts of several fixed queues are adjacent and need no copy.
-    if (call.isFixed && call.mayOverlap) sends.sort((a, b) => a.number - b.number);
+    const sends: QueuedSend[] = [];
+    for (const share of call.shares) for (const queued of share.sends) sends.push(queued);
+    // In the order of their arrival, the drafts of several lanes are adjacent and need no copy.
+    if (call.mayOverlap && call.shares.length > 1) sends.sort((a, b) => a.number - b.number);
     for (let at = 0; at < sends.length; at++) sends[at]!.place = at; // below the length
     const { topic, key } = call.shares[0]!.lane; // a call is made for a send
     const context = this.#contextOf(call, sends);
@@ -305,7 +307,7 @@ export class SendBatcher {
       if (elsewhere?.brokerGroup && elsewhere.epoch > epoch) newer = elsewhere;
     }
     lane.openCount -= sends.length;
-    if (!isRefused) Object.assign(lane, { hopCount: 0, pauseCount: 0 });
+    if (!isRefused) lane.hopCount = lane.pauseCount = 0;
     else if (isOfQueue) this.#redirect(lane, newer);
     if (lane.openCount > 0) return;
     this.#wake(lane);

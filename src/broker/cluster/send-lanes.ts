@@ -40,7 +40,8 @@ export interface Lane {
 }
 
 interface TopicLanes {
-  readonly byKey: InFlightMap<Lane['key'], Lane>;
+  /** By queue id; null until there is one. */
+  queues: InFlightMap<number, Lane> | null;
   spread: readonly Lane[];
 }
 
@@ -52,10 +53,10 @@ export class SendLanes {
   of(topic: string, key: Lane['key']): Lane {
     let lanes = this.#topics.get(topic);
     if (lanes === undefined) {
-      lanes = { byKey: new InFlightMap(), spread: NO_LANES };
+      lanes = { queues: null, spread: NO_LANES };
       this.#topics.set(topic, lanes);
     }
-    const known = lanes.byKey.get(key);
+    const known = laneIn(lanes, key);
     if (known !== undefined) return known;
     const lane: Lane = {
       topic,
@@ -69,8 +70,10 @@ export class SendLanes {
       pauseCount: 0,
       pause: null,
     };
-    lanes.byKey.set(key, lane);
-    if (typeof key !== 'number') lanes.spread = [...lanes.spread, lane];
+    if (typeof key === 'number') {
+      lanes.queues ??= new InFlightMap();
+      lanes.queues.set(key, lane);
+    } else lanes.spread = lanes.spread.concat(lane);
     return lane;
   }
 
@@ -79,17 +82,24 @@ export class SendLanes {
   }
 
   all(): readonly Lane[] {
-    return this.#topics.values().flatMap(({ byKey }) => byKey.values());
+    return this.#topics
+      .values()
+      .flatMap(({ queues, spread }) => [...spread, ...(queues?.values() ?? [])]);
   }
 
   /** Idempotent. */
   delete(lane: Lane): void {
     lane.pause?.cancel();
     const lanes = this.#topics.get(lane.topic);
-    if (lanes?.byKey.get(lane.key) !== lane) return;
-    lanes.byKey.delete(lane.key);
-    if (lanes.byKey.size === 0) this.#topics.delete(lane.topic);
-    else if (typeof lane.key !== 'number')
-      lanes.spread = lanes.spread.filter((each) => each !== lane);
+    if (lanes === undefined || laneIn(lanes, lane.key) !== lane) return;
+    if (lanes.spread.length + (lanes.queues?.size ?? 0) === 1) this.#topics.delete(lane.topic);
+    else if (typeof lane.key === 'number') lanes.queues?.delete(lane.key);
+    else lanes.spread = lanes.spread.filter((each) => each !== lane);
   }
+}
+
+function laneIn({ queues, spread }: TopicLanes, key: Lane['key']): Lane | undefined {
+  if (typeof key === 'number') return queues?.get(key);
+  for (const lane of spread) if (lane.key === key) return lane;
+  return undefined;
 }

@@ -55,6 +55,8 @@ export interface Meter extends QuotaKey {
 export class Meters {
   readonly #state: MeteredState;
   readonly #meters = new Map<string, Meter>();
+  /** The meter that was found last, if it is still in the map. Most requests want it again. */
+  #last: Meter | undefined = undefined;
 
   constructor(state: MeteredState) {
     this.#state = state;
@@ -81,6 +83,7 @@ export class Meters {
 
   /** Also drops the meters whose quota was removed. */
   all(): readonly Meter[] {
+    this.#last = undefined;
     for (const [id, meter] of this.#meters) {
       const limit = this.#limitOf(meter);
       if (limit === null) this.#meters.delete(id);
@@ -101,8 +104,11 @@ export class Meters {
   }
 
   #meterOf(key: QuotaKey, limit: number): Meter {
-    const id = quotaId(key);
-    const known = this.#meters.get(id);
+    const last = this.#last;
+    const isLast =
+      last?.name === key.name && last.scope === key.scope && last.measure === key.measure;
+    const known = isLast ? last : this.#meters.get(quotaId(key));
+    this.#last = known;
     if (known !== undefined) {
       known.limit = limit;
       return known;
@@ -117,7 +123,7 @@ export class Meters {
       bucket: new TokenBucket(),
       connections: new Set(),
     };
-    this.#meters.set(id, meter);
+    this.#meters.set(quotaId(key), meter);
     return meter;
   }
 }

@@ -11,7 +11,6 @@ const PERIODS = {
   day: { stepMs: 3_600_000, stepCount: 24 },
 } as const;
 export type Period = keyof typeof PERIODS;
-const PERIOD_NAMES: readonly Period[] = ['minute', 'hour', 'day'];
 
 /** Without a topic: the total over all topics and consumer groups. */
 export interface Flow {
@@ -68,7 +67,8 @@ export class RecentTraffic {
 }
 
 function keyOf({ group = '', kind, topic = '' }: Flow): string {
-  // No name contains a line feed.
+  // No name contains a line feed. The most frequent flow needs no new string.
+  if (kind === 'stored' && group === '') return topic;
   return `${kind}\n${topic}\n${group}`;
 }
 
@@ -77,15 +77,22 @@ function noSteps(): Steps {
 }
 
 function addTo(all: Steps, messageCount: number, sizeBytes: number, nowMs: number): void {
-  for (const period of PERIOD_NAMES) {
-    const steps = all[period];
-    const number = Math.floor(nowMs / PERIODS[period].stepMs);
-    const last = steps.at(-1);
-    if (last?.number === number) {
-      last.messageCount += messageCount;
-      last.sizeBytes += sizeBytes;
-    } else if (steps.push({ number, messageCount, sizeBytes }) > PERIODS[period].stepCount) {
-      steps.shift();
-    }
-  }
+  addToPeriod(all.minute, PERIODS.minute, messageCount, sizeBytes, nowMs);
+  addToPeriod(all.hour, PERIODS.hour, messageCount, sizeBytes, nowMs);
+  addToPeriod(all.day, PERIODS.day, messageCount, sizeBytes, nowMs);
+}
+
+function addToPeriod(
+  steps: Step[],
+  { stepMs, stepCount }: (typeof PERIODS)[Period],
+  messageCount: number,
+  sizeBytes: number,
+  nowMs: number,
+): void {
+  const number = Math.floor(nowMs / stepMs);
+  const last = steps.at(-1);
+  if (last?.number === number) {
+    last.messageCount += messageCount;
+    last.sizeBytes += sizeBytes;
+  } else if (steps.push({ number, messageCount, sizeBytes }) > stepCount) steps.shift();
 }

@@ -30,6 +30,7 @@ import {
   SYS_FLAG_AT,
 } from './message-record.ts';
 import { ONCE_PROPERTY } from './once-key.ts';
+import { topicNameAt } from './topic-name.ts';
 
 export interface ByteRange {
   readonly from: number;
@@ -70,9 +71,6 @@ const NAME = {
   uncheckedKey: new KnownText(ONCE_PROPERTY.key),
 } as const;
 
-/** Topic names by the low bits of their hash. A name that is found here needs no new string, and V8 knows its hash. */
-const topicNames: string[] = new Array<string>(8_192).fill('');
-
 class ValueRange implements ByteRange {
   from = 0;
   to = 0;
@@ -112,7 +110,7 @@ export class MessageIndexReader implements MessageIndexFields {
   read(bytes: Buffer, view: DataView, at: number): this {
     const layout = messageLayoutAt(view, at, this.#layout);
     this.sizeBytes = layout.sizeBytes;
-    this.#readTopic(bytes, layout.topicAt, layout.topicAt + layout.topicSizeBytes);
+    this.topic = topicNameAt(bytes, layout.topicAt, layout.topicAt + layout.topicSizeBytes);
     const sysFlag = view.getInt32(at + SYS_FLAG_AT);
     this.isHeld = (sysFlag & SYS_FLAG.held) !== 0;
     this.queueId = view.getUint32(at + QUEUE_ID_AT);
@@ -125,15 +123,6 @@ export class MessageIndexReader implements MessageIndexFields {
     this.orderKey = this.#orderKeyIn(bytes);
     this.holdId = holdIdIn(view, layout);
     return this;
-  }
-
-  /** Names are ASCII. The comparison takes bytes for characters, so a text with a longer character is not kept. */
-  #readTopic(bytes: Buffer, from: number, to: number): void {
-    const slot = javaHashCodeAt(bytes, from, to) & (topicNames.length - 1);
-    this.topic = topicNames[slot]!; // by the mask
-    if (isBinaryAt(bytes, from, to, this.topic)) return;
-    this.topic = bytes.toString('utf8', from, to);
-    if (this.topic.length === to - from) topicNames[slot] = this.topic;
   }
 
   /** The separators are below 0x80, so UTF-8 cannot contain them by accident. */

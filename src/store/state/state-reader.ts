@@ -286,9 +286,14 @@ export abstract class StateReader {
     return this.tables.recentIds.find(this.topicNumber(topic), id, countMax, afterOffset);
   }
 
-  /** The indices of the hashes (index-terms.ts) whose ids `placesOfId` may find. Faster for many ids. */
-  maybeKnownIds(topic: string, idHashes: readonly number[]): readonly number[] {
-    return this.tables.recentIds.maybeKnown(this.topicNumber(topic), idHashes);
+  /** The indices of the hashes (index-terms.ts) whose ids `placesOfId` may find. Faster for many ids. Each has its topic. */
+  maybeKnownIds(topics: readonly string[], idHashes: readonly number[]): readonly number[] {
+    let number = 0;
+    const numbers = topics.map((topic, at) => {
+      if (at === 0 || topic !== topics[at - 1]) number = this.topicNumber(topic);
+      return number;
+    });
+    return this.tables.recentIds.maybeKnown(numbers, idHashes);
   }
 
   /** Physical offset at which the de-duplication window begins; infinite when it is empty. */

@@ -15,19 +15,21 @@ export interface PermissionsOptions extends Pick<AuthenticatorOptions, 'state' |
 }
 
 interface Verdict {
-  readonly user: User;
   readonly need: Need;
-  readonly from: string;
   readonly isAllowed: boolean;
+}
+
+/** The verdicts on one user, by address and then by the name of the resource. Requests find theirs without building a key. */
+interface Verdicts {
+  readonly byAddress: Map<string, Map<string, Verdict[]>>;
+  count: number;
 }
 
 export class Permissions {
   readonly #options: PermissionsOptions;
   readonly #authenticator: Authenticator;
   /** A changed user is a new object, so stale verdicts are never found. */
-  readonly #verdicts = new WeakMap<User, Map<string, boolean>>();
-  /** The last verdict on each kind of resource. Most requests repeat it, and need not build a key. */
-  readonly #latest = new Map<Need['resource'], Verdict>();
+  readonly #verdicts = new WeakMap<User, Verdicts>();
 
   constructor(options: PermissionsOptions, authenticator: Authenticator) {
     this.#options = options;
@@ -65,29 +67,28 @@ export class Permissions {
   }
 
   #isAllowed(user: User, need: Need, from: string): boolean {
-    const last = this.#latest.get(need.resource);
-    if (last?.user === user && last.from === from && isSameRight(last.need, need))
-      return last.isAllowed;
-    const isAllowed = this.#judge(user, need, from);
-    this.#latest.set(need.resource, { user, need, from, isAllowed });
-    return isAllowed;
-  }
-
-  #judge(user: User, need: Need, from: string): boolean {
-    const known = this.#verdicts.get(user) ?? new Map<string, boolean>();
-    const key = `${need.resource} ${need.name} ${need.anyOf.join()} ${from}`;
-    const before = known.get(key);
-    if (before !== undefined) return before;
-    if (known.size >= LIMITS.verdictsPerUserMax) known.clear();
+    const known = this.#verdicts.get(user);
+    const before = known?.byAddress.get(from)?.get(need.name);
+    for (const verdict of before ?? NO_VERDICTS)
+      if (isSameRight(verdict.need, need)) return verdict.isAllowed;
     const { isAllowed } = authorize(user, need, from);
-    this.#verdicts.set(user, known.set(key, isAllowed));
+    const hasRoom = known !== undefined && known.count < LIMITS.verdictsPerUserMax;
+    const verdicts: Verdicts = hasRoom ? known : { byAddress: new Map(), count: 0 };
+    const byName = verdicts.byAddress.get(from) ?? new Map<string, Verdict[]>();
+    byName.set(need.name, [...(byName.get(need.name) ?? []), { need, isAllowed }]);
+    verdicts.byAddress.set(from, byName);
+    verdicts.count++;
+    this.#verdicts.set(user, verdicts);
     return isAllowed;
   }
 }
 
-function isSameRight({ name, anyOf }: Need, other: Need): boolean {
-  const isOneAction = anyOf.length === 1 && other.anyOf.length === 1;
-  return name === other.name && isOneAction && anyOf[0] === other.anyOf[0];
+const NO_VERDICTS: readonly Verdict[] = [];
+
+/** For two needs with the same name. */
+function isSameRight({ resource, anyOf }: Need, other: Need): boolean {
+  if (resource !== other.resource || anyOf.length !== other.anyOf.length) return false;
+  return anyOf.every((action, at) => action === other.anyOf[at]);
 }
 
 function denial({ user }: User, { resource, name, anyOf }: Need): BrokerError {

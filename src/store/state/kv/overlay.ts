@@ -27,7 +27,7 @@ export class Overlay {
   #spare = new PendingChanges();
   readonly #key = new ByteBuilder();
   /** The version of each table, by the prefix of its keys. */
-  readonly #versions = new Map<string, number>();
+  readonly #versions = new Map<string, { value: number }>();
   /** Called for each change during `listenDuring`. */
   #listener: ChangeListener | null = null;
 
@@ -69,9 +69,9 @@ export class Overlay {
     this.#change(key, null);
   }
 
-  /** Rises with each `put` and `delete` in the table. */
-  versionOf(prefix: string): number {
-    return this.#versions.get(prefix) ?? 0;
+  /** Its value rises with each `put` and `delete` in the table. A reader may keep the object. */
+  versionOf(prefix: string): { readonly value: number } {
+    return this.#versionOf(prefix);
   }
 
   /** Like `get`, for a key that is not a string yet. */
@@ -136,9 +136,16 @@ export class Overlay {
 
   #change(key: KvKey, value: Uint8Array | null): void {
     this.setIndexRow(this.#key.clear().binary(key), value);
-    const table = tableOf(key);
-    this.#versions.set(table, this.versionOf(table) + 1);
+    this.#versionOf(tableOf(key)).value++;
     this.#listener?.(key, value);
+  }
+
+  #versionOf(prefix: string): { value: number } {
+    const known = this.#versions.get(prefix);
+    if (known !== undefined) return known;
+    const version = { value: 0 };
+    this.#versions.set(prefix, version);
+    return version;
   }
 
   #pending(key: ByteBuilder): Uint8Array | null | undefined {

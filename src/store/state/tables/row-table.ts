@@ -28,12 +28,14 @@ export class RowTable<Key extends Columns, Value extends Columns>
   readonly #valueSizeBytes: number;
   readonly #textNames: readonly string[];
   readonly #cache = new LruCache<KvKey, RowOf<Value> | null>(ROW_CACHE_MAX);
+  readonly #version: { readonly value: number };
   #cachedVersion = 0;
 
   constructor(form: RowForm<Key, Value>, overlay: Overlay, rows: RowWriter) {
     this.#form = form;
     this.#overlay = overlay;
     this.#rows = rows;
+    this.#version = overlay.versionOf(form.prefix);
     this.#keyColumns = Object.entries(form.keyColumns);
     this.#valueColumns = Object.entries(form.valueColumns);
     this.#valueSizeBytes = this.#valueColumns.reduce(
@@ -47,7 +49,7 @@ export class RowTable<Key extends Columns, Value extends Columns>
 
   /** Rises with each change of a row. */
   get version(): number {
-    return this.#overlay.versionOf(this.#form.prefix);
+    return this.#version.value;
   }
 
   get(key: RowOf<Key>): RowOf<Value> | null {

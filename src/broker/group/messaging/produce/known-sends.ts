@@ -36,7 +36,7 @@ export function idsKnown(
     ids === undefined
       ? Array.from({ length: idCount }, (_, at) => at)
       : state.maybeKnownIds(
-          topic,
+          ids.map(() => topic),
           ids.map((id) => idHashOf(idTermOf(id))),
         );
   return { ...answer, known, earlier: [...new Set(earlier)] };

@@ -62,25 +62,21 @@ export class RecentSends {
     this.#replica = options.replica;
   }
 
-  /** Must run before `find`, in the same turn. One search for all ids of a topic costs less than one for each. */
+  /** Must run before `find`, in the same turn. One search for all ids costs less than one for each. */
   markKnownIds(sends: readonly Pick<PendingSend, 'topic' | 'attempts'>[]): void {
-    const byTopic = new Map<string, Attempt[]>();
+    const all: Attempt[] = [];
+    const topics: string[] = [];
     for (const { topic, attempts } of sends) {
-      let all = byTopic.get(topic);
-      if (all === undefined) {
-        all = [];
-        byTopic.set(topic, all);
-      }
       for (const attempt of attempts) {
         attempt.mayBeKnown = false;
         all.push(attempt);
+        topics.push(topic);
       }
     }
-    for (const [topic, attempts] of byTopic) {
-      const idHashes = attempts.map(({ idHash }) => idHash);
-      for (const at of this.#replica.state.maybeKnownIds(topic, idHashes))
-        attempts[at]!.mayBeKnown = true; // a position in the list
-    }
+    const idHashes = all.map(({ idHash }) => idHash);
+    // Each is a position in the list.
+    for (const at of this.#replica.state.maybeKnownIds(topics, idHashes))
+      all[at]!.mayBeKnown = true;
   }
 
   /** @returns null if `attempt.first` is valid for this turn; else a promise after which to call again */

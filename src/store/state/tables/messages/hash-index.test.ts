@@ -184,7 +184,12 @@ test('an id leads to exactly its messages in the window, while the table grows a
         const hashes = all.map((id) => idHashOf(idTermOf(id)));
         const inWindow = new Set(sent.slice(head).map((id) => idHashOf(idTermOf(id))));
         deepEqual(
-          replica.tables.ids.maybeKnown(TOPIC_NUMBER, hashes).toSorted((a, b) => a - b),
+          replica.tables.ids
+            .maybeKnown(
+              hashes.map(() => TOPIC_NUMBER),
+              hashes,
+            )
+            .toSorted((a, b) => a - b),
           [...all.keys()].filter((at) => inWindow.has(hashes[at]!)),
         );
         for (const id of new Set([

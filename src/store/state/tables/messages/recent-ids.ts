@@ -18,6 +18,17 @@ const UNLINKED_MAX = 512;
 const NO_ID = -1;
 const NONE: readonly MessageListHead[] = [];
 
+/** Ids whose chains are followed side by side. */
+const WALK_COUNT = 256;
+/** For each: its index and hash, how far back it is, and the hash and the link that it has read there. */
+const walks = {
+  at: new Int32Array(WALK_COUNT),
+  hash: new Int32Array(WALK_COUNT),
+  back: new Int32Array(WALK_COUNT),
+  seen: new Int32Array(WALK_COUNT),
+  step: new Int32Array(WALK_COUNT),
+};
+
 export class RecentIds {
   readonly #messageList: MessageList;
   readonly #window: DedupWindow;
@@ -80,38 +91,51 @@ export class RecentIds {
 
   /**
    * Looks up many ids at once. The loops that read the table have no branches that depend on it, so their cache misses overlap.
-   * @param idHashes see {@link idHashOf} @returns the indices of those that the window may have; it has none of the others
+   * @param topicNumbers one for each id
+   * @param idHashes see {@link idHashOf}
+   * @returns the indices of those that the window may have; it has none of the others
    */
-  maybeKnown(topicNumber: number, idHashes: readonly number[]): readonly number[] {
-    const next = this.#next;
-    if (this.#linkedEnd < next) this.#link(next);
-    const windowCount = next - this.#window.head;
-    const topicHash = topicHashOf(topicNumber);
-    const [ring, mask] = [this.#ring, this.#mask];
+  maybeKnown(topicNumbers: readonly number[], idHashes: readonly number[]): readonly number[] {
+    if (this.#linkedEnd < this.#next) this.#link(this.#next);
     const found: number[] = [];
-    let walks = idHashes.map((idHash, at) => ({
-      at,
-      hash: idHash ^ topicHash,
-      back: 0,
-      seen: NO_ID,
-      step: 0,
-    }));
-    for (const walk of walks) walk.step = this.#distanceTo(walk.hash, next);
-    while (walks.length > 0) {
-      const open: typeof walks = [];
-      for (const walk of walks) {
-        walk.back += walk.step;
-        if (walk.seen === walk.hash) found.push(walk.at);
-        else if (walk.step > 0 && walk.back <= windowCount) open.push(walk);
+    for (let from = 0; from < idHashes.length; from += WALK_COUNT) {
+      const count = Math.min(WALK_COUNT, idHashes.length - from);
+      for (let walk = 0; walk < count; walk++) {
+        const at = from + walk;
+        const hash = idHashes[at]! ^ topicHashOf(topicNumbers[at]!); // below the length
+        walks.at[walk] = at;
+        walks.hash[walk] = hash;
+        walks.back[walk] = 0;
+        walks.seen[walk] = NO_ID;
+        walks.step[walk] = this.#distanceTo(hash, this.#next);
       }
-      for (const walk of open) {
-        const at = hashAt(next - walk.back, mask);
-        walk.seen = ring[at]!;
-        walk.step = ring[at + 1]!;
-      }
-      walks = open;
+      for (let openCount = count; openCount > 0; ) openCount = this.#step(openCount, found);
     }
     return found;
+  }
+
+  /** Takes each open walk one link further. @returns how many are still open; they come first */
+  #step(count: number, found: number[]): number {
+    const { at, hash, back, seen, step } = walks;
+    const [ring, mask, next] = [this.#ring, this.#mask, this.#next];
+    const windowCount = next - this.#window.head;
+    let openCount = 0;
+    // All indices are below the count, or masked.
+    for (let walk = 0; walk < count; walk++) {
+      const distance = back[walk]! + step[walk]!;
+      if (seen[walk] === hash[walk]) found.push(at[walk]!);
+      else if (step[walk]! > 0 && distance <= windowCount) {
+        at[openCount] = at[walk]!;
+        hash[openCount] = hash[walk]!;
+        back[openCount++] = distance;
+      }
+    }
+    for (let walk = 0; walk < openCount; walk++) {
+      const place = hashAt(next - back[walk]!, mask);
+      seen[walk] = ring[place]!;
+      step[walk] = ring[place + 1]!;
+    }
+    return openCount;
   }
 
   #resize(next: number): void {
