@@ -70,7 +70,9 @@ function bareName(name: string): string {
 }
 
 export function hasControlCharacter(text: string): boolean {
-  return /\p{Cc}/u.test(text);
+  // These are all of Unicode's category Cc. A pattern that names the category is several times slower.
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it looks for
+  return /[\u0000-\u001f\u007f-\u009f]/.test(text);
 }
 
 const QUOTED_LENGTH_MAX = 64;

@@ -5,6 +5,8 @@ import { HEADERS_SIZE_BYTES_MAX } from './limits.ts';
 
 const TABLE_BYTES_MAX = 4_096;
 const FIELD_OVERHEAD_BYTES = 32;
+/** A power of two, and more than a full table and one further field. */
+const FIELD_COUNT = (2 * TABLE_BYTES_MAX) / FIELD_OVERHEAD_BYTES;
 /** Four bytes after the prefix hold more than any valid length or index. */
 const INTEGER_SHIFT_MAX = 21;
 /** The leading bit of a representation's first byte (section 6). The bits below it begin an integer. */
@@ -38,8 +40,10 @@ const STATIC_TABLE = `:authority :method=GET :method=POST :path=/ :path=/index.h
 /** The decoding state of one connection. After an error it is unusable. */
 export class HpackDecoder {
   tableBytes = 0;
-  /** Oldest first. */
-  readonly #table: Field[] = [];
+  /** A ring. Java clients add a field with each call, and so evict one. */
+  readonly #table = new Array<Field | undefined>(FIELD_COUNT).fill(undefined);
+  #oldestAt = 0;
+  #count = 0;
   #tableBytesMax = TABLE_BYTES_MAX;
   #bytes = NO_BYTES;
   #at = 0;
@@ -77,7 +81,7 @@ export class HpackDecoder {
     const name = index === 0 ? this.#string() : this.#entry(index).name;
     const field = { name, value: this.#string(), isChecked: false };
     if (first >= KIND.added) {
-      this.#table.push(field);
+      this.#table[(this.#oldestAt + this.#count++) % FIELD_COUNT] = field;
       this.tableBytes += sizeBytesOf(field);
       this.#evict();
     }
@@ -85,17 +89,21 @@ export class HpackDecoder {
   }
 
   #entry(index: number): Field {
-    const field =
-      index <= STATIC_TABLE.length
-        ? STATIC_TABLE[index - 1]
-        : this.#table[this.#table.length + STATIC_TABLE.length - index];
+    const newerCount = index - STATIC_TABLE.length;
+    let field = newerCount <= 0 ? STATIC_TABLE[index - 1] : undefined;
+    if (newerCount > 0 && newerCount <= this.#count)
+      field = this.#table[(this.#oldestAt + this.#count - newerCount) % FIELD_COUNT];
     if (field === undefined) throw malformed(`The header table has no entry ${index}`);
     return field;
   }
 
   #evict(): void {
-    while (this.tableBytes > this.#tableBytesMax)
-      this.tableBytes -= sizeBytesOf(this.#table.shift()!);
+    while (this.tableBytes > this.#tableBytesMax) {
+      this.tableBytes -= sizeBytesOf(this.#table[this.#oldestAt]!); // the table is not empty
+      this.#table[this.#oldestAt] = undefined;
+      this.#oldestAt = (this.#oldestAt + 1) % FIELD_COUNT;
+      this.#count--;
+    }
   }
 
   #byte(): number {
