@@ -96,4 +96,6 @@ export const LEVEL_OF = {
   ignoredProperties: 6,
   /** The leader says what it would answer to a send. */
   sendCheck: 6,
+  /** The short form of `sendDrafts` carries batches of plain messages. */
+  shortBatches: 6,
 } as const;

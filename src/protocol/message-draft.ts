@@ -80,15 +80,24 @@ export interface DraftParts {
   readonly bodyCrc: number;
   /** ASCII, at most 127 characters. */
   readonly topic: string;
-  readonly properties: Pick<ByteBuilder, 'view' | 'length'>;
+  readonly properties: ByteRange & { readonly view: DataView };
+  /** Further properties, which follow those. */
+  readonly added: Pick<ByteBuilder, 'view' | 'length'>;
 }
 
-export function draftSizeOf({ head, body, topic, properties }: DraftParts): number {
-  return head.length + body.length + TEXT_LENGTHS_SIZE_BYTES + topic.length + properties.length;
+export function draftSizeOf({ head, body, topic, properties, added }: DraftParts): number {
+  const textsSizeBytes = topic.length + properties.to - properties.from + added.length;
+  return head.length + body.length + TEXT_LENGTHS_SIZE_BYTES + textsSizeBytes;
 }
 
-export function writeDraft(bytes: Uint8Array, view: DataView, at: number, parts: DraftParts): void {
-  const { head, body, topic, properties } = parts;
+/** @returns where the draft ends */
+export function writeDraft(
+  bytes: Uint8Array,
+  view: DataView,
+  at: number,
+  parts: DraftParts,
+): number {
+  const { head, body, topic, properties, added } = parts;
   const bodyAt = at + head.length;
   bytes.set(head, at);
   view.setUint32(at + TOTAL_SIZE_AT, draftSizeOf(parts));
@@ -99,8 +108,12 @@ export function writeDraft(bytes: Uint8Array, view: DataView, at: number, parts:
   bytes.set(body, bodyAt);
   view.setUint8(bodyAt + body.length, topic.length);
   const topicEnd = writeBinary(bytes, bodyAt + body.length + 1, topic);
-  view.setUint16(topicEnd, properties.length);
-  copyShort(properties.view, 0, view, topicEnd + 2, properties.length);
+  const ownSizeBytes = properties.to - properties.from;
+  view.setUint16(topicEnd, ownSizeBytes + added.length);
+  const addedAt = topicEnd + 2 + ownSizeBytes;
+  copyShort(properties.view, properties.from, view, topicEnd + 2, ownSizeBytes);
+  copyShort(added.view, 0, view, addedAt, added.length);
+  return addedAt + added.length;
 }
 
 /** A draft among others. */

@@ -113,10 +113,11 @@ export class RequestDrawer {
   /** Its topic need not be among those that the request names. */
   #draft(): Uint8Array {
     const { body, bornHost, bornTimestampMs, messageId } = outgoing();
-    const properties = new ByteBuilder().text(`UNIQ_KEY\x01${messageId}\x02`);
+    const added = new ByteBuilder().text(`UNIQ_KEY\x01${messageId}\x02`);
+    const properties = { view: added.view, from: 0, to: 0 };
     const head = draftHeadOf(bornHost);
     const topic = this.#topic();
-    const parts = { head, queueId: 0, bornTimestampMs, body, bodyCrc: 0, topic, properties };
+    const parts = { head, queueId: 0, bornTimestampMs, body, bodyCrc: 0, topic, properties, added };
     const bytes = new Uint8Array(draftSizeOf(parts));
     writeDraft(bytes, viewOf(bytes), 0, parts);
     return bytes;

@@ -1,5 +1,5 @@
 /** A classic send is stored and answered in the same way, whether it reaches the leader as a draft or decoded. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import * as api from '@opentelemetry/api';
@@ -13,12 +13,14 @@ import { RecordBatch } from '../../src/broker/group/core/leader/record-batch.ts'
 import { readMessageAt } from '../../src/broker/group/core/messages/message-reader.ts';
 import {
   decodeMessageRecord,
+  decodeMessageRecords,
   encodeMessageRecord,
   hostOf,
   messageLayoutAt,
 } from '../../src/protocol/message/message-record.ts';
 import {
   DECLINED,
+  DRAFT_RECEIPT,
   draftHeadOf,
   draftSizeOf,
   writeDraft,
@@ -49,7 +51,17 @@ function watchLeader(t: TestContext, { broker }: Fixture): string[] {
   return served;
 }
 
-async function openPort(t: TestContext) {
+/** @param flag the producer's own */
+function batched(properties: string, body = 'x', flag = 0): Buffer {
+  const [head, text] = [Buffer.alloc(20), Buffer.from(`..${properties}`)];
+  head.writeUInt32BE(head.length + body.length + text.length);
+  head.writeInt32BE(flag, 12);
+  head.writeUInt32BE(body.length, 16);
+  text.writeUInt16BE(text.length - 2);
+  return Buffer.concat([head, Buffer.from(body), text]);
+}
+
+async function openPort(t: TestContext, options: { readonly featureLevel?: number } = {}) {
   const path = { isShort: true };
   const around = (gateway: BrokerGateway): BrokerGateway =>
     // Without `send`, the port decodes every frame.
@@ -57,7 +69,7 @@ async function openPort(t: TestContext) {
       get: (target, name) =>
         name === 'send' && !path.isShort ? undefined : Reflect.get(target, name),
     });
-  const fixture = await openClassic(t, { around });
+  const fixture = await openClassic(t, { ...options, around });
   const served = watchLeader(t, fixture);
   let client = await fixture.connect();
   const breakConnection = async () => {
@@ -66,18 +78,23 @@ async function openPort(t: TestContext) {
   };
   const send = ({ topic = TOPIC, queueId = 0, properties: i, body = 'x' }: Sent) =>
     client.ask(REQUEST_CODE.sendMessageV2, { a: 'g', b: topic, e: queueId, f: 0, g: 17, i }, body);
+  const sendBatch = (messages: readonly Buffer[], { topic = TOPIC, properties: i }: Sent) => {
+    const fields = { a: 'g', b: topic, e: 1, f: 0, g: 17, i, m: true };
+    return client.ask(REQUEST_CODE.sendBatchMessage, fields, Buffer.concat(messages));
+  };
   await send({ properties: 'UNIQ_KEY\x01creates the topic' });
   served.length = 0;
-  return { ...fixture, path, served, send, breakConnection };
+  return { ...fixture, path, served, send, sendBatch, breakConnection };
 }
 
 type Port = Awaited<ReturnType<typeof openPort>>;
 
-/** The answer and the stored message, without the port of the client. */
+/** The answer and the stored messages, without the port of the client. */
 async function outcomeOf({ replica }: Port, { code, remark, fields }: Frame) {
-  const place = placeOfId(fields.get('msgId') ?? '')?.physicalOffset ?? null;
-  const stored = place === null ? null : await readMessageAt(replica.log, place);
-  return { code, remark, fields: [...fields], stored: stored && { ...stored, bornHost: '' } };
+  const places = (fields.get('msgId') ?? '').split(',').flatMap((id) => placeOfId(id) ?? []);
+  const read = places.map(({ physicalOffset }) => readMessageAt(replica.log, physicalOffset));
+  const stored = (await Promise.all(read)).map((each) => each && { ...each, bornHost: '' });
+  return { code, remark, fields: [...fields], stored };
 }
 
 const aValue = fc.oneof(
@@ -154,6 +171,84 @@ test('each send has the same answer and record on both paths, and its retry on t
   ok(shortCount > 60, `${shortCount} sends travelled only as drafts`);
 });
 
+const aBatched = fc.record({
+  body: fc.oneof({ weight: 20, arbitrary: fc.constantFrom('x', 'yy') }, fc.constant('')),
+  flag: fc.oneof({ weight: 20, arbitrary: fc.constant(0) }, fc.constant(7)),
+  /** Two messages of a batch may have one id. */
+  id: fc.nat(8),
+  others: fc.array(aProperty, { maxLength: 1 }),
+  end: fc.constantFrom('', '\x02'),
+});
+const aBatch = fc.record({
+  topic: fc.constantFrom(TOPIC, TOPIC, TOPIC, TOPIC, 'new', 'no name!'),
+  properties: fc.constantFrom('UNIQ_KEY\x01b', 'UNIQ_KEY\x01b', 'UNIQ_KEY\x01b\x02POP_CK\x01p', ''),
+  messages: fc.array(aBatched, { maxLength: 4 }),
+  tail: fc.oneof({ weight: 20, arbitrary: fc.constant('') }, fc.constant('rest')),
+});
+
+test('each batch has the same answer and records on both paths, and its retry on the other path is recognised', async (t) => {
+  const [short, general] = [await openPort(t), await openPort(t)];
+  let [runCount, shortCount] = [0, 0];
+  await fc.assert(
+    fc.asyncProperty(aBatch, async ({ messages, tail, ...header }) => {
+      const run = runCount++;
+      const parts = messages.map(({ body, end, flag, id, others }) => {
+        const pairs = [['UNIQ_KEY', `id${run}-${id}`], ['run', run], ...others];
+        return batched(pairs.map((pair) => pair.join('\x01')).join('\x02') + end, body, flag);
+      });
+      const outcomeAt = async (port: Port) =>
+        outcomeOf(port, await port.sendBatch([...parts, Buffer.from(tail)], header));
+      [short.path.isShort, general.path.isShort] = [true, false];
+      short.served.length = 0;
+      const want = await outcomeAt(general);
+      deepEqual(await outcomeAt(short), want);
+      if (short.served.join() === 'short' && messages.length > 1) shortCount++;
+      [short.path.isShort, general.path.isShort] = [false, true];
+      for (const port of [short, general]) {
+        await port.breakConnection();
+        deepEqual(await outcomeAt(port), want);
+      }
+    }),
+    { numRuns: 200 },
+  );
+  ok(shortCount > 10, `${shortCount} batches travelled only as drafts`);
+});
+
+test('batches and single sends of one turn share a request and a proposal, and each gets its own places', async (t) => {
+  const port = await openPort(t);
+  const propose = t.mock.method(port.replica, 'propose');
+  const ids = [['a', 'b', 'c'], ['d'], ['e', 'f'], ['g']];
+  const answers = ids.map((own, queueId) => {
+    const texts = own.map((id) => `UNIQ_KEY\x01${id}`);
+    const header = { properties: texts.join('\x02'), queueId };
+    const parts = texts.map((text) => batched(text));
+    return own.length === 1 ? port.send(header) : port.sendBatch(parts, header);
+  });
+  for (const [at, answer] of answers.entries()) {
+    const { stored } = await outcomeOf(port, await answer);
+    deepEqual(
+      stored.map((each) => each?.properties.get('UNIQ_KEY')),
+      ids[at],
+    );
+  }
+  equal(propose.mock.callCount(), port.served.length);
+  ok(port.served.length < ids.length && port.served.every((form) => form === 'short'));
+});
+
+test('below feature level 6 a plain batch takes the long form, with the checksums that an older leader verifies', async (t) => {
+  const port = await openPort(t, { featureLevel: 5 });
+  const decoded: string[] = [];
+  const serve = port.broker.serve.bind(port.broker);
+  t.mock.method(port.broker, 'serve', (...[request, scope]: Parameters<typeof serve>) => {
+    const records = request.kind === 'sendDrafts' ? decodeMessageRecords(request.drafts) : [];
+    decoded.push(...records.map(({ body }) => Buffer.from(body).toString()));
+    return serve(request, scope);
+  });
+  const parts = ['a', 'b'].map((id) => batched(`UNIQ_KEY\x01${id}`, id));
+  equal((await port.sendBatch(parts, { properties: '' })).code, CODE.success);
+  deepEqual([decoded, port.served], [['a', 'b'], ['sendDrafts']]);
+});
+
 test('a send with an empty id gets a new one each time, on both paths', async (t) => {
   const port = await openPort(t);
   const ids = new Set();
@@ -162,7 +257,7 @@ test('a send with an empty id gets a new one each time, on both paths', async (t
     const answer = await port.send({ properties: 'UNIQ_KEY\x01a\x02UNIQ_KEY\x01' });
     const id = answer.fields.get('transactionId');
     match(id ?? '', /^[0-9a-f-]{36}$/);
-    equal((await outcomeOf(port, answer)).stored?.properties.get('UNIQ_KEY'), id);
+    equal((await outcomeOf(port, answer)).stored[0]?.properties.get('UNIQ_KEY'), id);
     ids.add(id);
   }
   equal(ids.size, 4);
@@ -351,7 +446,7 @@ test('the drafts of one request are charged to their own users', async (t) => {
 });
 
 function draftOf(id: string, bornHost = '10.0.0.1:5000'): Buffer {
-  const properties = new ByteBuilder().binary(`UNIQ_KEY\x01${id}\x02KEYS\x01k\x02`);
+  const { view, length } = new ByteBuilder().binary(`UNIQ_KEY\x01${id}\x02`);
   const parts = {
     head: draftHeadOf(bornHost),
     queueId: 1,
@@ -359,7 +454,8 @@ function draftOf(id: string, bornHost = '10.0.0.1:5000'): Buffer {
     body: Uint8Array.of(1, 2),
     bodyCrc: 0,
     topic: TOPIC,
-    properties,
+    properties: { view, from: 0, to: length },
+    added: new ByteBuilder().binary('KEYS\x01k\x02'),
   };
   const draft = Buffer.alloc(draftSizeOf(parts));
   writeDraft(draft, viewOf(draft), 0, parts);
@@ -451,6 +547,32 @@ test('whatever byte of a draft is changed, it is refused, declined, or stored as
     }
   }
   deepEqual([...fates].sort(), ['declined', 'messageCorrupted', 'stored']);
+});
+
+test('counts that do not match the drafts are refused, and a batch is declined as a whole', async () => {
+  const { send, serve } = await openBroker();
+  await send({ messageId: 'creates the topic' });
+  const stranger = draftOf('c');
+  stranger.write('X', stranger.indexOf(TOPIC));
+  const drafts = Buffer.concat([draftOf('a'), draftOf('b'), stranger, draftOf('d')]);
+  const request = {
+    kind: 'sendDrafts',
+    topics: [TOPIC],
+    drafts,
+    quotaUsers: [],
+    sends: [],
+  } as const;
+  for (const counts of [[3], [4, 0], [2, 3]])
+    await rejects(serve({ ...request, counts }, 'draftsSent'), { code: 'messageCorrupted' });
+  const { receipts, outcomes } = await serve({ ...request, counts: [1, 2, 1] }, 'draftsSent');
+  deepEqual(
+    [0, 1, 2, 3].map((at) => viewOf(receipts).getUint32(at * DRAFT_RECEIPT.sizeBytes)),
+    [1, DECLINED, DECLINED, 1],
+  );
+  deepEqual(
+    outcomes.map(({ number, failure }) => [number, failure]),
+    [[1, 'messageCorrupted']],
+  );
 });
 
 test('a draft for a topic that the request does not name is declined, because rights are checked by those names', async () => {

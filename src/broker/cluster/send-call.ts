@@ -14,6 +14,7 @@ import {
   type Send,
   type SendDraftsRequest,
   type SendOutcome,
+  type SendReceipt,
   type SendResult,
 } from '../common/broker-api.ts';
 import { decodeEncodedSend, joinedDrafts } from '../common/drafts.ts';
@@ -39,9 +40,7 @@ export async function callWith(
 ): Promise<readonly (SendResult | null)[]> {
   try {
     const answer = await ask(requestOf(queued, isShort));
-    return isShort
-      ? shortResultsOf(answer, queued.length)
-      : resultsOf(answer.outcomes, queued.length);
+    return isShort ? shortResultsOf(answer, queued) : resultsOf(answer.outcomes, queued.length);
   } catch (error) {
     // The broker group is below feature level 3, and has executed nothing.
     if (!isUnsupported(error) || queued.some(({ fixedId }) => fixedId !== undefined)) throw error;
@@ -52,8 +51,10 @@ export async function callWith(
   }
 }
 
-export function fitsShortForm({ send: { plainId } }: QueuedSend, featureLevel: number): boolean {
+export function fitsShortForm({ send }: QueuedSend, featureLevel: number): boolean {
+  const { drafted, plainId } = send;
   if (plainId === null) return false;
+  if (drafted.count > 1) return featureLevel >= LEVEL_OF.shortBatches;
   return featureLevel >= LEVEL_OF.shortSends || (plainId.isClassic && plainId.isAscii);
 }
 
@@ -69,20 +70,24 @@ function requestOf(queued: readonly QueuedSend[], isShort: boolean): SendDraftsR
     if (topic !== sends[from - 1]?.topic) topics.add(topic);
     if (user !== quotaUsers.at(-1)?.user) quotaUsers.push({ from, user });
   });
-  const request = {
-    kind: 'sendDrafts',
-    topics: [...topics],
-    drafts: joinedDrafts(sends.map((send) => send.drafts)),
-    quotaUsers,
-  } as const;
+  const drafts = joinedDrafts(sends.map((send) => send.drafts));
   if (isShort) {
-    const short = { ...request, sends: [], checkedIds: sends.map(({ plainId }) => plainId) };
+    const hasBatch = sends.some(({ drafted }) => drafted.count > 1);
+    const short = {
+      kind: 'sendDrafts',
+      topics: [...topics],
+      drafts,
+      quotaUsers,
+      sends: [],
+      counts: hasBatch ? sends.map(({ drafted }) => drafted.count) : undefined,
+      checkedIds: sends.map(({ plainId }) => plainId),
+    } as const;
     return short;
   }
   const drafted = queued.map(({ send, fixedId }) =>
     fixedId === undefined ? send.drafted : { ...send.drafted, fixedId },
   );
-  return { ...request, sends: drafted };
+  return { kind: 'sendDrafts', topics: [...topics], drafts, quotaUsers, sends: drafted };
 }
 
 function authorizedUserIn({ context }: EncodedSend): string | undefined {
@@ -100,22 +105,31 @@ function resultsOf(outcomes: readonly SendOutcome[], count: number): readonly Se
 
 function shortResultsOf(
   { receipts, outcomes }: AnswerTo<SendDraftsRequest>,
-  count: number,
+  queued: readonly QueuedSend[],
 ): readonly (SendResult | null)[] {
   const view = viewOf(receipts);
-  const results: (SendResult | null)[] = [];
-  for (let at = 0; results.length < count; at += DRAFT_RECEIPT.sizeBytes) {
-    const queueId = view.getUint32(at);
-    if (queueId === DECLINED) {
-      results.push(null);
-      continue;
-    }
-    const queueOffset = QueueOffset(readU64(view, at + DRAFT_RECEIPT.queueOffsetAt));
-    const physicalOffset = PhysicalOffset(readU64(view, at + DRAFT_RECEIPT.physicalOffsetAt));
-    results.push([{ messageId: '', queueId, queueOffset, physicalOffset, duplicate: false }]);
-  }
+  let end = 0;
+  const results = queued.map(({ send }): SendResult | null => {
+    const from = end;
+    end += send.drafted.count * DRAFT_RECEIPT.sizeBytes;
+    if (view.getUint32(from) === DECLINED) return null;
+    const own = [receiptAt(view, from)];
+    for (let at = from + DRAFT_RECEIPT.sizeBytes; at < end; at += DRAFT_RECEIPT.sizeBytes)
+      own.push(receiptAt(view, at));
+    return own;
+  });
   for (const outcome of outcomes) results[outcome.number] = resultOf(outcome);
   return results;
+}
+
+function receiptAt(view: DataView, at: number): SendReceipt {
+  return {
+    messageId: '',
+    queueId: view.getUint32(at),
+    queueOffset: QueueOffset(readU64(view, at + DRAFT_RECEIPT.queueOffsetAt)),
+    physicalOffset: PhysicalOffset(readU64(view, at + DRAFT_RECEIPT.physicalOffsetAt)),
+    duplicate: false,
+  };
 }
 
 /** Calls a leader of version 0.2.0, which knows `sendEach`, or 0.1.0, which does not. */

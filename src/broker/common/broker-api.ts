@@ -66,7 +66,7 @@ export interface EncodedSend {
   readonly drafts: Uint8Array;
   readonly drafted: DraftedSend;
   readonly quotaUser: string | undefined;
-  /** Set if the send is one plain draft that this process has written. The receipt of a new message may then lack the id. */
+  /** The id of the first draft, if all are plain and this process has written them. The receipt of a new message may then lack the id. */
   readonly plainId: PlainProperties | null;
   readonly context: CallContext;
   /** Called once. */

@@ -98,9 +98,12 @@ export function propertiesIn(view: DataView, from: number, to: number): ScannedP
  * Scans a classic client's own properties, which must stay plain when the broker adds sender and region. The client may
  * set no type.
  */
-export function plainPropertiesOfClient({ view, length }: ByteBuilder): PlainProperties | null {
-  if (length + ADDED_SIZE_BYTES > PLAIN_PROPERTIES_SIZE_BYTES_MAX) return null;
-  return scan(view, 0, length, HAS.sender | HAS.region | HAS.type | HAS.special);
+export function plainPropertiesOfClient(
+  { view, length }: ByteBuilder,
+  from = 0,
+): PlainProperties | null {
+  if (length - from + ADDED_SIZE_BYTES > PLAIN_PROPERTIES_SIZE_BYTES_MAX) return null;
+  return scan(view, from, length, HAS.sender | HAS.region | HAS.type | HAS.special);
 }
 
 /** @param barredKinds bits of the properties that must not be there */

@@ -97,11 +97,15 @@ export function writeProperties(
   properties: ReadonlyMap<string, string>,
 ): void {
   properties.forEach((value, name) => {
-    assert(name !== '', 'a property has a name');
-    writePart(target, name, NAME_END_BYTE);
-    // Version 0.1.0 stored repeated keys up to the size of a record, and a copy needs room for more properties.
-    writePart(target, name === MESSAGE_PROPERTY.keys ? compactKeys(value) : value, VALUE_END_BYTE);
+    writeProperty(target, name, value);
   });
+}
+
+export function writeProperty(target: ByteBuilder, name: string, value: string): void {
+  assert(name !== '', 'a property has a name');
+  writePart(target, name, NAME_END_BYTE);
+  // Version 0.1.0 stored repeated keys up to the size of a record, and a copy needs room for more properties.
+  writePart(target, name === MESSAGE_PROPERTY.keys ? compactKeys(value) : value, VALUE_END_BYTE);
 }
 
 function writePart(target: ByteBuilder, text: string, endByte: number): void {

@@ -3,6 +3,7 @@
  *
  *     u32 size │ u32 0 │ u32 0 │ i32 flag │ u32 size, body │ u16 size, properties
  */
+import { viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 
 const FLAG_AT = 12;
@@ -16,37 +17,42 @@ export interface BatchedMessage {
   readonly properties: string;
 }
 
+/** Where a message lies. Its properties end with it. */
+export interface BatchedPlace {
+  readonly flag: number;
+  readonly bodyAt: number;
+  readonly bodySizeBytes: number;
+  readonly propertiesAt: number;
+  readonly end: number;
+}
+
 /** @throws CorruptionError */
 export function decodeBatchBody(bytes: Uint8Array, countMax: number): readonly BatchedMessage[] {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   const messages: BatchedMessage[] = [];
-  let at = 0;
-  while (at < buffer.length) {
+  for (let at = 0; at < bytes.length; ) {
     if (messages.length === countMax) {
       throw new CorruptionError(`The batch has more than ${countMax} messages`);
     }
-    const message = messageAt(buffer, at);
-    messages.push(message);
-    at += buffer.readUInt32BE(at);
+    const place = batchedPlaceAt(view, at, bytes.length);
+    if (place === null) throw new CorruptionError('The sizes in the batch are inconsistent');
+    const { flag, bodyAt, bodySizeBytes, propertiesAt, end } = place;
+    const body = buffer.subarray(bodyAt, bodyAt + bodySizeBytes);
+    messages.push({ flag, body, properties: buffer.toString('utf8', propertiesAt, end) });
+    at = end;
   }
   return messages;
 }
 
-function messageAt(buffer: Buffer, at: number): BatchedMessage {
-  const leftBytes = buffer.length - at;
-  refuseUnless(leftBytes >= BODY_AT + PROPERTIES_SIZE_SIZE_BYTES);
-  const end = at + buffer.readUInt32BE(at);
-  const bodyEnd = at + BODY_AT + buffer.readUInt32BE(at + BODY_SIZE_AT);
-  const propertiesAt = bodyEnd + PROPERTIES_SIZE_SIZE_BYTES;
-  refuseUnless(propertiesAt <= end && end <= buffer.length);
-  refuseUnless(propertiesAt + buffer.readUInt16BE(bodyEnd) === end);
-  return {
-    flag: buffer.readInt32BE(at + FLAG_AT),
-    body: buffer.subarray(at + BODY_AT, bodyEnd),
-    properties: buffer.toString('utf8', propertiesAt, end),
-  };
-}
-
-function refuseUnless(isWhole: boolean): asserts isWhole {
-  if (!isWhole) throw new CorruptionError('The sizes in the batch are inconsistent');
+/** @param to the end of the batch @returns null if the sizes are inconsistent */
+export function batchedPlaceAt(view: DataView, at: number, to: number): BatchedPlace | null {
+  if (to - at < BODY_AT + PROPERTIES_SIZE_SIZE_BYTES) return null;
+  const end = at + view.getUint32(at);
+  const bodyAt = at + BODY_AT;
+  const bodySizeBytes = view.getUint32(at + BODY_SIZE_AT);
+  const propertiesAt = bodyAt + bodySizeBytes + PROPERTIES_SIZE_SIZE_BYTES;
+  if (propertiesAt > end || end > to) return null;
+  if (propertiesAt + view.getUint16(bodyAt + bodySizeBytes) !== end) return null;
+  return { flag: view.getInt32(at + FLAG_AT), bodyAt, bodySizeBytes, propertiesAt, end };
 }

@@ -17,7 +17,7 @@ const aReceipt = fc.record({
   opaque: aNumber(2 ** 31 - 1),
   queueId: aNumber(9_999),
   queueOffset: anOffset,
-  physicalOffset: anOffset,
+  offsets: fc.array(anOffset, { minLength: 1, maxLength: 3 }),
   id: fc.stringMatching(/^[0-9A-Za-z-]{1,128}$/, { size: 'medium' }),
 });
 
@@ -26,12 +26,13 @@ test('receipts are the frames that the general encoder writes', () => {
   fc.assert(
     fc.property(fc.array(aReceipt), (receipts) => {
       const target = new ByteBuilder();
-      const frames = receipts.map(({ id, ...numbers }) => {
+      const frames = receipts.map(({ id, offsets, ...numbers }) => {
         const ids = viewOf(Buffer.from(`"${id}"`));
-        writer.write(target, { ...numbers, ids, idFrom: 1, idTo: 1 + id.length });
-        const place = BigInt(numbers.physicalOffset).toString(16).toUpperCase().padStart(16, '0');
+        const places = offsets.map((physicalOffset) => ({ ...numbers, physicalOffset }));
+        writer.write(target, { ...numbers, places, ids, idFrom: 1, idTo: 1 + id.length });
+        const hex = (offset: number) => BigInt(offset).toString(16).toUpperCase().padStart(16, '0');
         const fields = new Map([
-          ['msgId', HOST + place],
+          ['msgId', offsets.map((offset) => HOST + hex(offset)).join()],
           ['queueId', `${numbers.queueId}`],
           ['queueOffset', `${numbers.queueOffset}`],
           ['transactionId', id],

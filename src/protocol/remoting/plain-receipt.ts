@@ -5,12 +5,17 @@ import { PROTOCOL_VERSION } from './codes.ts';
 import { HEADER_AT } from './frame.ts';
 import { flagOf } from './header-flags.ts';
 
-export interface PlainReceipt {
-  readonly opaque: number;
+interface Place {
   readonly queueId: number;
   readonly queueOffset: number;
   readonly physicalOffset: number;
-  /** Holds the id of the message, which needs no escape in JSON. */
+}
+
+export interface PlainReceipt {
+  readonly opaque: number;
+  /** One for each message. The answer has all their physical offsets, and the rest of the first. */
+  readonly places: readonly Place[];
+  /** Holds the id of the first message, which needs no escape in JSON. */
   readonly ids: DataView;
   readonly idFrom: number;
   readonly idTo: number;
@@ -43,17 +48,21 @@ const EACH_BYTE = 0x0101_0101;
 
 export class PlainReceiptWriter {
   readonly #hostDigits: string;
+  /** What precedes the offset of each further message. */
+  readonly #separator: DataView;
   readonly #region: string;
   readonly #templates = new Map<number, Template>();
 
   /** @param hostDigits the prefix of every offset message id */
   constructor(hostDigits: string, region: string) {
     this.#hostDigits = hostDigits;
+    this.#separator = viewOf(new TextEncoder().encode(`,${hostDigits}`));
     this.#region = region;
   }
 
   write(target: ByteBuilder, receipt: PlainReceipt): void {
-    const { physicalOffset, queueId, queueOffset, opaque, idFrom } = receipt;
+    const { places, opaque, idFrom } = receipt;
+    const { physicalOffset, queueId, queueOffset } = places[0]!; // a send has a message
     const lengths = {
       queueId: digitCountOf(queueId),
       queueOffset: digitCountOf(queueOffset),
@@ -63,12 +72,28 @@ export class PlainReceiptWriter {
     const template = this.#templates.get(keyOf(lengths)) ?? this.#addTemplate({ ...lengths });
     const at = target.length;
     const { bytes, view } = target.append(template.frame);
-    writeHex(view, at + template.physicalOffsetAt, Math.floor(physicalOffset / 2 ** 32));
-    writeHex(view, at + template.physicalOffsetAt + OFFSET_DIGIT_COUNT / 2, physicalOffset | 0);
+    writeOffset(view, at + template.physicalOffsetAt, physicalOffset);
     writeDigits(bytes, at + template.queueIdAt, lengths.queueId, queueId);
     writeDigits(bytes, at + template.queueOffsetAt, lengths.queueOffset, queueOffset);
     copyShort(receipt.ids, idFrom, view, at + template.idAt, lengths.id);
     writeDigits(bytes, at + template.opaqueAt, lengths.opaque, opaque);
+    if (places.length > 1)
+      this.#insert(target, at, at + template.physicalOffsetAt + OFFSET_DIGIT_COUNT, places);
+  }
+
+  /** Inserts the offset message ids after the first into the last frame of the target. */
+  #insert(target: ByteBuilder, frameAt: number, gapAt: number, places: readonly Place[]): void {
+    const separator = this.#separator;
+    const eachBytes = separator.byteLength + OFFSET_DIGIT_COUNT;
+    const gapBytes = (places.length - 1) * eachBytes;
+    const end = target.extend(gapBytes);
+    const { bytes, view } = target;
+    bytes.copyWithin(gapAt + gapBytes, gapAt, end);
+    for (let number = 1, at = gapAt; number < places.length; number++, at += eachBytes) {
+      copyShort(separator, 0, view, at, separator.byteLength);
+      writeOffset(view, at + separator.byteLength, places[number]!.physicalOffset); // below the length
+    }
+    writeSizes(view, frameAt, target.length - frameAt);
   }
 
   #addTemplate(lengths: Lengths): Template {
@@ -94,8 +119,7 @@ export class PlainReceiptWriter {
       ),
     };
     const { frame } = template;
-    viewOf(frame).setUint32(0, frame.length - 4);
-    viewOf(frame).setUint32(4, frame.length - HEADER_AT);
+    writeSizes(viewOf(frame), 0, frame.length);
     if (this.#templates.size === TEMPLATE_COUNT_MAX) this.#templates.clear();
     this.#templates.set(keyOf(lengths), template);
     return template;
@@ -105,6 +129,17 @@ export class PlainReceiptWriter {
 function keyOf({ queueId, queueOffset, id, opaque }: Lengths): number {
   const bits = DIGIT_COUNT_BITS;
   return (id << (3 * bits)) | (queueId << (2 * bits)) | (queueOffset << bits) | opaque;
+}
+
+/** Those of a frame without a body, and of its header. */
+function writeSizes(view: DataView, at: number, sizeBytes: number): void {
+  view.setUint32(at, sizeBytes - 4);
+  view.setUint32(at + 4, sizeBytes - HEADER_AT);
+}
+
+function writeOffset(view: DataView, at: number, offset: number): void {
+  writeHex(view, at, Math.floor(offset / 2 ** 32));
+  writeHex(view, at + OFFSET_DIGIT_COUNT / 2, offset | 0);
 }
 
 /** Writes eight hexadecimal digits in upper case. */

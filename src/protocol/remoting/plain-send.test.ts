@@ -10,6 +10,7 @@ const PROPERTIES = 'KEYS\\u0001a\\"\\\\\\/\\u003cb\\u0002UNIQ_KEY\\u0001ID\\u000
 /** In the shapes that the Java, Go and C++ clients write. */
 const HEADERS = [
   `{"code":310,"extFields":{"a":"g","b":"t","c":"TBW102","d":"4","e":"1","f":"0","g":"1700000000000","h":"0","i":"${PROPERTIES}","j":"0","k":"false","l":"16","m":"false","n":"broker-a"},"flag":0,"language":"JAVA","opaque":17,"serializeTypeCurrentRPC":"JSON","version":479}`,
+  `{"code":320,"extFields":{"a":"g","b":"t","e":"1","f":"0","g":"17","h":"0","i":"${PROPERTIES}","m":"true"},"flag":0,"language":"JAVA","opaque":17,"version":479}`,
   `{"code":10,"language":"GO","version":317,"opaque":5,"flag":2,"remark":"","extFields":{"batch":"false","bornTimestamp":"17","flag":"0","producerGroup":"g","properties":"${PROPERTIES}","queueId":"-1","sysFlag":"0","topic":"t"}}`,
   `{"code":10,"extFields":{"batch":"0","bornTimestamp":"17","flag":0,"producerGroup":"g","properties":"${PROPERTIES}","queueId":3,"sysFlag":0,"topic":"t"},"flag":0,"language":"CPP","opaque":9,"version":63}`,
 ];
@@ -42,9 +43,9 @@ function agreesOrDeclines(frame: Buffer, reader = new PlainSendReader()): boolea
       ).toString(),
       sysFlag: 0,
       flag: 0,
-      isBatch: false,
+      isBatch: reader.isBatch,
     },
-    header,
+    { ...header, isBatch: header.isBatch || code === 320 },
   );
   deepEqual(
     [reader.opaque, reader.isOneway, false, bytes.subarray(reader.bodyAt, span.to)],

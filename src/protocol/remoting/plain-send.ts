@@ -2,7 +2,7 @@
  * Reads the frame of an ordinary send without making objects or strings.
  *
  * The reader accepts a subset of what frame.ts and requests.ts accept, with the same meaning: a JSON header without white
- * space, whose values are whole numbers or texts, for one uncompressed message outside a transaction. Only the properties may
+ * space, whose values are whole numbers or texts, for an uncompressed message or batch outside a transaction. Only the properties may
  * go beyond ASCII. It refuses nothing: every other frame is decoded in full.
  *
  * The headers of one client differ in only a few values. The reader keeps the rest of a recent header as a pattern, and
@@ -64,6 +64,11 @@ const ACCESS_KEY = OPAQUE + 1;
 const SIGNATURE = OPAQUE + 2;
 const PLACE_COUNT = SIGNATURE + 1;
 
+const SEND_CODES: ReadonlySet<number> = new Set([
+  REQUEST_CODE.sendMessage,
+  REQUEST_CODE.sendMessageV2,
+  REQUEST_CODE.sendBatchMessage,
+]);
 const CODE_PREFIX = '{"code":';
 
 /** A header without the values that change from send to send. */
@@ -72,6 +77,7 @@ interface HeaderPattern {
   readonly gaps: readonly { readonly before: KnownText; readonly field: number }[];
   readonly rest: KnownText;
   readonly isOneway: boolean;
+  readonly isBatch: boolean;
   readonly code: number;
   /** The fields in the order of their names; a number stands for the gap of that field. null until it is needed. */
   sorted: {
@@ -85,6 +91,8 @@ export class PlainSendReader {
   code = 0;
   opaque = 0;
   isOneway = false;
+  /** The body holds the messages, each with its own properties (batch-body.ts). */
+  isBatch = false;
   /** A negative id means any queue. */
   queueId = 0;
   bornTimestampMs = 0;
@@ -127,6 +135,9 @@ export class PlainSendReader {
     this.#isMatch = this.#pattern !== null && this.#match(bytes, view, this.#pattern);
     if (this.#isMatch) return this.#readNumbers(bytes);
     if (!this.#parse(bytes, view) || !this.#isOrdinary(bytes)) return false;
+    this.isBatch =
+      this.code === REQUEST_CODE.sendBatchMessage ||
+      isBinaryAt(bytes, this.#from[IS_BATCH]!, this.#to[IS_BATCH]!, 'true');
     if (this.#fullParseCount++ % FULL_PARSES_PER_PATTERN === 0)
       this.#pattern = this.#patternOf(bytes);
     return this.#readNumbers(bytes);
@@ -148,7 +159,8 @@ export class PlainSendReader {
     return { names: pattern.sorted.names, values };
   }
 
-  #match(bytes: Buffer, view: DataView, { gaps, rest, isOneway, code }: HeaderPattern): boolean {
+  #match(bytes: Buffer, view: DataView, pattern: HeaderPattern): boolean {
+    const { gaps, rest, isOneway, isBatch, code } = pattern;
     const end = this.bodyAt;
     let at = this.#headerAt;
     for (const { before, field } of gaps) {
@@ -161,6 +173,7 @@ export class PlainSendReader {
       this.#to[field] = at;
     }
     this.isOneway = isOneway;
+    this.isBatch = isBatch;
     this.code = code;
     return rest.isAt(view, at, end);
   }
@@ -177,7 +190,8 @@ export class PlainSendReader {
         return { before, field };
       });
     const rest = new KnownText(bytes.toString('latin1', at, this.bodyAt));
-    return { gaps, rest, isOneway: this.isOneway, code: this.code, sorted: null };
+    const { isOneway, isBatch, code } = this;
+    return { gaps, rest, isOneway, isBatch, code, sorted: null };
   }
 
   #parse(bytes: Buffer, view: DataView): boolean {
@@ -185,10 +199,10 @@ export class PlainSendReader {
     if (!isBinaryAt(bytes, this.#headerAt, codeAt, CODE_PREFIX)) return false;
     const codeEnd = numberEnd(bytes, codeAt, this.bodyAt);
     const code = integerAt(bytes, codeAt, codeEnd);
-    if (code !== REQUEST_CODE.sendMessageV2 && code !== REQUEST_CODE.sendMessage) return false;
+    if (!SEND_CODES.has(code)) return false;
     this.code = code;
     this.#to.fill(0);
-    return this.#parseMembers(bytes, view, codeEnd, code === REQUEST_CODE.sendMessageV2);
+    return this.#parseMembers(bytes, view, codeEnd, code !== REQUEST_CODE.sendMessage);
   }
 
   #parseMembers(bytes: Buffer, view: DataView, from: number, hasLetters: boolean): boolean {
@@ -268,8 +282,7 @@ export class PlainSendReader {
       this.#integer(bytes, SYS_FLAG, Number.NaN) === 0 &&
       this.#integer(bytes, USER_FLAG, 0) === 0 &&
       !Number.isNaN(this.#integer(bytes, RECONSUME_TIMES, 0)) &&
-      !Number.isNaN(this.#integer(bytes, RETRIES_MAX, 0)) &&
-      !isBinaryAt(bytes, this.#from[IS_BATCH]!, this.#to[IS_BATCH]!, 'true')
+      !Number.isNaN(this.#integer(bytes, RETRIES_MAX, 0))
     );
   }
 
@@ -298,7 +311,7 @@ export class PlainSendReader {
 /** @param frame one that matches the pattern */
 function sortedPatternOf({ gaps, code }: HeaderPattern, frame: FrameRange) {
   const { names, values } = sortedFieldsOf(decodeFrame(bytesOfRange(frame)).fields);
-  const hasLetters = code === REQUEST_CODE.sendMessageV2;
+  const hasLetters = code !== REQUEST_CODE.sendMessage;
   const valueOrGap = (value: string, at: number): string | number => {
     const name = Buffer.from(names[at]!); // one for each value
     const field = fieldNamed(name, 0, name.length, hasLetters);

@@ -14,6 +14,7 @@ import {
   queueOffset,
   text,
   u32,
+  u32List,
   u64,
   type ValueOf,
 } from '../wire/record-fields.ts';
@@ -163,9 +164,9 @@ export const sendEach = defineRequest('sendEach', 26, {
  * Sends as records without a place (message-draft.ts). Each of `sends` has an outcome, and `receipts` is empty. A lone
  * one is routed as `send` is, and its refusal is the failure of the call.
  *
- * Without `sends`, each draft is a plain send; below level 5, a classic one. A new message gets a receipt; a duplicate or a refused one is
- * declined there and has an outcome. A draft has neither if this broker group lacks its topic, or if the leader runs
- * 0.2.0. The caller then sends it again with `sends`, which may create the topic.
+ * Without `sends`, each draft is a plain message; below level 5, a classic one. Each message of a new send gets a receipt.
+ * A send with a duplicate, or a refused one, is declined there and has an outcome. A send has neither if this broker group
+ * lacks its topic, or if the leader runs 0.2.0. The caller then sends it again with `sends`, which may create the topic.
  */
 export const sendDrafts = defineRequest('sendDrafts', 27, {
   stream: 'writes',
@@ -179,6 +180,8 @@ export const sendDrafts = defineRequest('sendDrafts', 27, {
       since: 3,
     }),
     sends: field(4, list(draftedSend), { since: 3 }),
+    /** Without `sends`: how many drafts each send has. Absent: one. */
+    counts: field(5, optional(u32List), { since: LEVEL_OF.shortBatches }),
   },
   answer: answer('draftsSent', 27, {
     receipts: field(1, body),

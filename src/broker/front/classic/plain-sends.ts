@@ -4,28 +4,15 @@
  */
 import { nextTick } from 'node:process';
 import { ByteBuilder } from '../../../base/byte-builder.ts';
-import { indexOfByte, KnownText } from '../../../base/byte-scan.ts';
-import { crc32OfRange } from '../../../base/crc32.ts';
 import type { FrameRange } from '../../../base/frame-splitter.ts';
 import { RepeatedText } from '../../../base/repeated-text.ts';
 import { knownHostAddress } from '../../../protocol/message/host-address.ts';
-import type { ByteRange } from '../../../protocol/message/message-index-fields.ts';
-import {
-  formatProperties,
-  MESSAGE_PROPERTY,
-  VALUE_END_BYTE,
-} from '../../../protocol/message/message-properties.ts';
-import { bodyCrcOf } from '../../../protocol/message/message-record.ts';
+import { MESSAGE_PROPERTY, writeProperty } from '../../../protocol/message/message-properties.ts';
+import { topicNameAt } from '../../../protocol/message/topic-name.ts';
 import { REGION, REGION_PROPERTY } from '../../../protocol/message-contents.ts';
-import {
-  ANY_QUEUE,
-  type DraftParts,
-  draftHeadOf,
-  draftSizeOf,
-  writeDraft,
-} from '../../../protocol/message-draft.ts';
+import { ANY_QUEUE, draftHeadOf, type PlainProperties } from '../../../protocol/message-draft.ts';
 import type { SortedFields } from '../../../protocol/remoting/object-fields.ts';
-import { PlainReceiptWriter } from '../../../protocol/remoting/plain-receipt.ts';
+import { type PlainReceipt, PlainReceiptWriter } from '../../../protocol/remoting/plain-receipt.ts';
 import { PlainSendReader } from '../../../protocol/remoting/plain-send.ts';
 import { onTopic } from '../../../protocol/security/access.ts';
 import type { FrameConnection } from '../../../rpc/frame-connection.ts';
@@ -34,26 +21,23 @@ import {
   type CallContext,
   type DraftedSend,
   type EncodedSend,
+  type SendReceipt,
   type SendResult,
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
-import { roomForDraft } from '../../common/drafts.ts';
 import { NAME_LIMITS } from '../../common/limits/metadata.ts';
-import { JOINT_CALLS } from '../../common/limits/produce.ts';
 import { senderOf } from '../../common/message-identity.ts';
-import { type PlainProperties, plainPropertiesOfClient } from '../../common/plain-properties.ts';
 import { NO_LISTENER, type SendTimes } from '../sessions/sent-receipts.ts';
 import { admitted, requestNameOf } from './dispatch.ts';
 import type { Environment, Handler, Peer } from './environment.ts';
 import { signatureOfFields } from './frame-signature.ts';
 import { REMOTING_LIMITS } from './limits.ts';
 import { hostDigitsOf } from './place-id.ts';
+import { PlainMessages, type SharedParts } from './plain-messages.ts';
 import { type ProducerConnection, suffixOf } from './repeated-sends.ts';
 import { isRetryTopic } from './send-back.ts';
-import { answerToSend, clientIdOf } from './sending.ts';
+import { answerToSend, clientIdOf, occasionOfBatch } from './sending.ts';
 
-/** Java and Go clients add this property to each message. It is not stored. */
-const WAIT_PROPERTY = new KnownText('WAIT\x01');
 const SEND = { kind: 'send' };
 
 /** What the drafts of one connection share. */
@@ -66,9 +50,12 @@ export class Producer {
   #head: Uint8Array | null = null;
   #group: string | null = null;
   #suffix = '';
-  #added: Uint8Array = new Uint8Array(0);
+  readonly #added = new ByteBuilder();
   /** The client id for the producer group in the last call of {@link addedFor}. */
   clientId = '';
+  /** The sends that have succeeded in this turn, and the receipts of those that wait for one. */
+  answeredCount = 0;
+  readonly receipts: PlainReceipt[] = [];
 
   constructor(
     connection: FrameConnection,
@@ -90,12 +77,11 @@ export class Producer {
   }
 
   /** The properties that the broker adds to the messages of this producer group. @param suffix ends the client id */
-  addedFor(group: string, suffix: string): Uint8Array {
+  addedFor(group: string, suffix: string): ByteBuilder {
     if (group === this.#group && suffix === this.#suffix) return this.#added;
     this.clientId = clientIdOf(group, this.peer.address) + suffix;
-    const sender = senderOf(this.clientId);
-    const added = new Map<string, string>().set(MESSAGE_PROPERTY.sender, sender);
-    this.#added = new TextEncoder().encode(formatProperties(added.set(REGION_PROPERTY, REGION)));
+    writeProperty(this.#added.clear(), MESSAGE_PROPERTY.sender, senderOf(this.clientId));
+    writeProperty(this.#added, REGION_PROPERTY, REGION);
     this.#group = group;
     this.#suffix = suffix;
     return this.#added;
@@ -103,9 +89,8 @@ export class Producer {
 }
 
 interface PlainSend extends EncodedSend, SendTimes {
-  /** Position of the id within the draft. */
-  readonly id: ByteRange;
-  /** Holds the draft, from `draftAt` on. */
+  readonly plainId: PlainProperties;
+  /** Holds the drafts, from `draftAt` on. */
   readonly block: DataView;
   readonly draftAt: number;
   readonly producer: Producer;
@@ -125,13 +110,12 @@ const NO_CHECKS: DraftedSend['firstChecks'] = [];
 export class PlainSends {
   readonly #environment: Environment;
   readonly #reader = new PlainSendReader();
+  readonly #messages = new PlainMessages();
   readonly #writer: PlainReceiptWriter;
-  readonly #topicText = new RepeatedText();
   readonly #groupText = new RepeatedText();
-  /** The answers that are not written yet, all for one connection. One commit usually answers many. */
   readonly #answers = new ByteBuilder();
-  #answered: FrameConnection | null = null;
-  #answeredCount = 0;
+  /** One commit usually answers many sends, and each connection gets its answers in one write. */
+  #answered: Producer[] = [];
 
   constructor(environment: Environment) {
     this.#environment = environment;
@@ -143,28 +127,16 @@ export class PlainSends {
     const reader = this.#reader;
     const { send } = this.#environment.gateway;
     if (send === undefined || !reader.read(frame, view)) return false;
-    const { bodyAt, queueId, bornTimestampMs, properties } = reader;
+    const { bodyAt, bornTimestampMs } = reader;
     const { head } = producer;
-    const topic = this.#topicText.read(view, reader.topicFrom, reader.topicTo);
-    const bodySizeBytes = frame.to - bodyAt;
-    if (head === null || bodySizeBytes === 0 || bodySizeBytes > JOINT_CALLS.sendSizeBytesMax)
+    const topic = topicNameAt(frame.bytes, reader.topicFrom, reader.topicTo);
+    if (head === null || topic.length > NAME_LIMITS.topicLengthMax || isRetryTopic(topic))
       return false;
-    if (topic.length > NAME_LIMITS.topicLengthMax || isRetryTopic(topic)) return false;
     const signed = this.#environment.access.isOn ? reader.sortedFields(frame) : null;
-    endProperties(properties);
-    const id = plainPropertiesOfClient(properties);
-    if (id === null) return false;
-    const body = new Uint8Array(view.buffer, view.byteOffset + bodyAt, bodySizeBytes);
-    const parts = {
-      head,
-      queueId: queueId < 0 ? ANY_QUEUE : queueId,
-      bornTimestampMs,
-      body,
-      bodyCrc: id.isAscii ? 0 : bodyCrcOf(body),
-      topic,
-      properties,
-    };
-    const caller = signed === null ? ANYBODY : this.#authorize(producer.peer, parts, signed);
+    const body = new Uint8Array(view.buffer, view.byteOffset + bodyAt, frame.to - bodyAt);
+    const messages = this.#messages;
+    if (!messages.read(reader, view, body)) return false;
+    const caller = signed === null ? ANYBODY : this.#authorize(producer.peer, topic, body, signed);
     if (caller === null) return false;
     producer.recipient.onSend();
     const { quotas } = this.#environment;
@@ -174,17 +146,17 @@ export class PlainSends {
       producer.answerWith(frame, () => Promise.reject(refusal));
       return true;
     }
-    const idCrc = crc32OfRange(properties.bytes, id.from, id.to);
-    const sight = producer.peer.latestSends.add(idCrc, bornTimestampMs, parts.body);
-    const suffix = suffixOf(sight, this.#environment);
+    const sight = producer.peer.latestSends.add(messages.firstIdCrc, bornTimestampMs, body);
+    const occasion = messages.count > 1 ? occasionOfBatch(messages.ids) : '';
     const group = this.#groupText.read(view, reader.groupFrom, reader.groupTo);
-    properties.append(producer.addedFor(group, suffix));
-    send(this.#encode(frame, producer, parts, id, caller));
+    const added = producer.addedFor(group, occasion + suffixOf(sight, this.#environment));
+    const queueId = reader.queueId < 0 ? ANY_QUEUE : reader.queueId;
+    send(this.#encode(frame, producer, { head, queueId, bornTimestampMs, topic, added }, caller));
     return true;
   }
 
   /** null: the send may not be stored now. dispatch.ts has the rules confirmed, and then records and sends the refusal. */
-  #authorize(peer: Peer, { topic, body }: DraftParts, signed: SortedFields): Caller | null {
+  #authorize(peer: Peer, topic: string, body: Uint8Array, signed: SortedFields): Caller | null {
     const { access } = this.#environment;
     const principal = access.principalOf(
       signatureOfFields(signed, body),
@@ -212,22 +184,11 @@ export class PlainSends {
   #encode(
     frame: FrameRange,
     producer: Producer,
-    parts: DraftParts,
-    { from, to, isAscii }: PlainProperties,
+    parts: SharedParts,
     { user, authorizedUsers }: Caller,
   ): PlainSend {
-    const sizeBytes = draftSizeOf(parts);
-    const { buffer, bytes, view, at: draftAt } = roomForDraft(sizeBytes);
-    writeDraft(bytes, view, draftAt, parts);
-    // The properties end where the draft ends.
-    const propertiesAt = sizeBytes - parts.properties.length;
-    const id = {
-      from: propertiesAt + from,
-      to: propertiesAt + to,
-      messageGroup: undefined,
-      isAscii,
-      isClassic: true,
-    };
+    const { count } = this.#messages;
+    const { drafts, block, at: draftAt, id } = this.#messages.write(parts);
     const arrivedAtMs = this.#environment.clock.monotonicMs();
     const queueId = parts.queueId === ANY_QUEUE ? undefined : parts.queueId;
     const { clientId } = producer;
@@ -238,9 +199,9 @@ export class PlainSends {
     };
     const send: PlainSend = {
       topic: parts.topic,
-      drafts: new Uint8Array(buffer, draftAt, sizeBytes),
+      drafts,
       drafted: {
-        count: 1,
+        count,
         clientId,
         queueId,
         isClassic: true,
@@ -249,10 +210,9 @@ export class PlainSends {
       },
       quotaUser: this.#environment.quotas?.isOn ? user : undefined,
       plainId: id,
-      id,
       context,
       onResult: (result) => this.#answer(send, result),
-      block: view,
+      block,
       draftAt,
       producer,
       frame,
@@ -266,42 +226,45 @@ export class PlainSends {
 
   #answer(send: PlainSend, result: SendResult): void {
     const { clock, told } = this.#environment;
-    const { producer, opaque, id, draftAt } = send;
+    const { producer, opaque, plainId: id, draftAt } = send;
     const recipient = opaque === null ? NO_LISTENER : producer.recipient;
-    const receipt = result instanceof Error ? undefined : result[0];
-    const isUsual =
-      receipt?.duplicate === false &&
-      receipt.brokerGroup === undefined &&
-      recipient.state !== 'cut';
-    if (!isUsual || !told.tryTell(receipt.physicalOffset, send, recipient, clock.monotonicMs())) {
+    const places = result instanceof Error ? [] : result;
+    const [first] = places;
+    const isUsual = first !== undefined && places.every(isNewHere) && recipient.state !== 'cut';
+    if (!isUsual || !told.tryTell(first.physicalOffset, send, recipient, clock.monotonicMs())) {
       settle(send, result);
       return;
     }
-    if (this.#answered !== producer.connection) {
-      if (this.#answered === null) nextTick(() => this.#flush(null));
-      this.#flush(producer.connection);
-    }
-    this.#answeredCount++;
+    if (producer.answeredCount++ === 0 && this.#answered.push(producer) === 1)
+      nextTick(this.#flush);
     if (opaque === null) return;
-    const { queueId, queueOffset, physicalOffset } = receipt;
     const [ids, idFrom, idTo] = [send.block, draftAt + id.from, draftAt + id.to];
-    const place = { opaque, queueId, queueOffset, physicalOffset, ids, idFrom, idTo };
-    this.#writer.write(this.#answers, place);
+    producer.receipts.push({ opaque, places, ids, idFrom, idTo });
   }
 
-  #flush(next: FrameConnection | null): void {
-    const [connection, count] = [this.#answered, this.#answeredCount];
-    this.#answered = next;
-    this.#answeredCount = 0;
-    connection?.settleTaken(count, this.#answers.take());
-  }
+  readonly #flush = (): void => {
+    const answered = this.#answered;
+    this.#answered = [];
+    for (const producer of answered) {
+      const { answeredCount, connection, receipts } = producer;
+      for (const receipt of receipts) this.#writer.write(this.#answers, receipt);
+      producer.answeredCount = receipts.length = 0;
+      connection.settleTaken(answeredCount, this.#answers.take());
+    }
+  };
+}
+
+function isNewHere({ duplicate, brokerGroup }: SendReceipt): boolean {
+  return !duplicate && brokerGroup === undefined;
 }
 
 /** Decodes a send that has failed, may be a retry, or is stored in another broker group, and answers it. */
 function settle(send: PlainSend, result: SendResult): void {
-  const { producer, frame, arrivedAtMs, drafts, id, turn } = send;
+  const { producer, frame, arrivedAtMs, drafts, plainId: id, turn } = send;
   const messageId = Buffer.from(drafts.subarray(id.from, id.to)).toString();
-  const outcome = result instanceof Error ? result : result.map((each) => ({ ...each, messageId }));
+  // The answer repeats only the id of the first message.
+  const withId = (each: SendReceipt, at: number) => (at === 0 ? { ...each, messageId } : each);
+  const outcome = result instanceof Error ? result : result.map(withId);
   producer.answerWith(frame, (request, peer, environment) =>
     answerToSend(request, peer, admitted(request, peer, environment), {
       outcome,
@@ -309,20 +272,4 @@ function settle(send: PlainSend, result: SendResult): void {
       turn,
     }),
   );
-}
-
-/** Ends the last value, which some clients leave open, and removes `WAIT`. */
-function endProperties(properties: ByteBuilder): void {
-  if (properties.length === 0) return;
-  if (properties.bytes[properties.length - 1] !== VALUE_END_BYTE) properties.u8(VALUE_END_BYTE);
-  const { bytes, view, length } = properties;
-  for (let at = 0; at < length; ) {
-    const next = indexOfByte(view, VALUE_END_BYTE, at, length) + 1;
-    if (WAIT_PROPERTY.beginsAt(view, at, next)) {
-      if (next < length) bytes.copyWithin(at, next, length);
-      properties.length -= next - at;
-      return;
-    }
-    at = next;
-  }
 }

@@ -120,11 +120,16 @@ const MARKS_OF_DELIVERY = [MESSAGE_PROPERTY.sender, 'CONSUME_START_TIME', 'MAX_O
 
 /** What a retry shares with its first attempt besides the message: the rest of its batch, or the delivery that it passes on. */
 function occasionOf({ properties }: SendHeader, messages: readonly OutgoingMessage[]): string {
-  if (messages.length > 1) return ` ${hashOf(messages.map(({ messageId }) => messageId).join())}`;
+  if (messages.length > 1) return occasionOfBatch(messages.map((each) => each.messageId).join());
   if (!MARKS_OF_DELIVERY.some((name) => properties.includes(name))) return '';
   const parsed = parseProperties(properties);
   const marks = MARKS_OF_DELIVERY.flatMap((name) => parsed?.get(name) ?? []);
   return marks.length === 0 ? '' : ` ${senderOf(marks.join())}`;
+}
+
+/** @param ids joined by commas */
+export function occasionOfBatch(ids: string): string {
+  return ` ${hashOf(ids)}`;
 }
 
 /** Sends come in runs from one producer, and reusing the string makes the leader's lookup much faster. */

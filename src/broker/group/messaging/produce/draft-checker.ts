@@ -3,7 +3,6 @@
  * refuses nothing: any other send is decoded, so that each refusal has one source.
  */
 import { isBinaryAt } from '../../../../base/binary-string.ts';
-import { RepeatedText } from '../../../../base/repeated-text.ts';
 import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
 import {
   BODY_CRC_AT,
@@ -12,6 +11,7 @@ import {
   SYS_FLAG,
   SYS_FLAG_AT,
 } from '../../../../protocol/message/message-record.ts';
+import { topicNameAt } from '../../../../protocol/message/topic-name.ts';
 import {
   compressionFlagsOf,
   isDelayed,
@@ -34,7 +34,6 @@ import type { Draft } from './pending-send.ts';
 const NOT_HELD: Timing = Object.freeze({});
 /** A safe integer without leading zeros. */
 const TIME = /^(0|[1-9]\d{0,14})$/;
-const topicText = new RepeatedText();
 const idTerm = new IndexTerms();
 
 /** Checks the drafts of one request. */
@@ -48,11 +47,11 @@ export class DraftChecker {
   }
 
   topicOf({ topicAt, topicSizeBytes }: MessageLayout): string {
-    return topicText.read(this.#view, topicAt, topicAt + topicSizeBytes);
+    return topicNameAt(this.#bytes, topicAt, topicAt + topicSizeBytes);
   }
 
   /**
-   * @param drafted undefined in the short form, which carries only plain sends
+   * @param drafted undefined in the short form, which carries only plain messages
    * @param known the properties of a plain send that this process has written
    * @returns null if the send needs decoding
    */
@@ -62,7 +61,7 @@ export class DraftChecker {
     known?: PlainProperties | null,
   ): readonly Draft[] | null {
     const first = layouts[0]!; // a send has a draft
-    if (known) {
+    if (known && layouts.length === 1) {
       const { from, to, messageGroup, isAscii, isClassic } = known;
       const id = { from: first.at + from, to: first.at + to, messageGroup, isAscii, isClassic };
       return [this.#draftOf(first, id, isClassic, NOT_HELD, true)];
@@ -72,7 +71,7 @@ export class DraftChecker {
     const drafts: Draft[] = [];
     let sizeBytes = 0;
     for (const layout of layouts) {
-      const draft = this.#validDraftOf(layout, drafted, drafts.length);
+      const draft = this.#validDraftOf(layout, drafted, drafts.length, layouts.length === 1);
       if (draft === null || (layout !== first && this.topicOf(layout) !== topic)) return null;
       drafts.push(draft);
       if (draft.id.messageGroup !== drafts[0]?.id.messageGroup) return null;
@@ -85,6 +84,7 @@ export class DraftChecker {
     layout: MessageLayout,
     drafted: DraftedSend | undefined,
     number: number,
+    isAlone: boolean,
   ): Draft | null {
     const view = this.#view;
     const { at, bodySizeBytes, propertiesAt, sizeBytes } = layout;
@@ -98,9 +98,9 @@ export class DraftChecker {
       return null;
     const isSimple = id.special === null && !isCompressed;
     if (isSimple && drafted === undefined)
-      return this.#draftOf(layout, id, id.isClassic, NOT_HELD, true);
+      return this.#draftOf(layout, id, id.isClassic, NOT_HELD, isAlone);
     if (drafted === undefined) return null;
-    if (isSimple && drafted.count === 1 && bodySizeBytes <= JOINT_CALLS.sendSizeBytesMax)
+    if (isSimple && isAlone && bodySizeBytes <= JOINT_CALLS.sendSizeBytesMax)
       return this.#draftOf(layout, id, drafted.isClassic, NOT_HELD, true);
     // When a send crosses into another broker group, its client id may name that and its drafts not (forwarded-sends.ts).
     const sender = drafted.clientId === undefined ? '' : senderOf(drafted.clientId);

@@ -21,7 +21,12 @@ import { isAboutState } from '../../core/leader/fresh-answer.ts';
 import { decided, type Handlers, read } from '../../core/leader/handlers.ts';
 import { shownPhysicalOf } from '../../core/messages/shown-message.ts';
 import { firstAttempts, idsKnown, receiptFate } from './known-sends.ts';
-import { type Attempt, type PendingSend, pendingSendOf } from './pending-send.ts';
+import {
+  type Attempt,
+  type MessagePlace,
+  type PendingSend,
+  pendingSendOf,
+} from './pending-send.ts';
 import { checkSends } from './send-check.ts';
 import { pendingDraftsOf } from './send-drafts.ts';
 import type { SendMessage } from './send-message.ts';
@@ -73,7 +78,7 @@ export function produceHandlers(
       answer: async (request) => {
         const sends = pendingDraftsOf(request);
         await service.decide(sends);
-        if (request.sends.length === 0) return answerToDrafts(state, sends);
+        if (request.sends.length === 0) return answerToDrafts(state, sends, request);
         const refusal = sends.length === 1 ? sends[0]?.refusal : null;
         if (refusal) throw refusal;
         const outcomes = sends.map((send, number) =>
@@ -93,23 +98,33 @@ function hasRefusalByState({ outcomes }: { readonly outcomes: readonly SendOutco
 function answerToDrafts(
   state: DerivedState,
   sends: readonly PendingSend[],
+  { counts }: SendDraftsRequest,
 ): AnswerTo<SendDraftsRequest> {
-  const receipts = declinedReceipts(sends.length);
+  const draftCount = counts?.reduce((sum, count) => sum + count, 0) ?? sends.length;
+  const receipts = declinedReceipts(draftCount);
   const view = viewOf(receipts);
   const { log } = state.forks;
   const outcomes: (SendOutcome & { readonly number: number })[] = [];
+  let at = 0;
   sends.forEach((send, number) => {
-    const place = send.attempts[0]?.place ?? null;
-    if (place !== null) {
-      const at = number * DRAFT_RECEIPT.sizeBytes;
-      view.setUint32(at, place.queueId);
-      writeU64(view, at + DRAFT_RECEIPT.queueOffsetAt, place.queueOffset);
-      writeU64(view, at + DRAFT_RECEIPT.physicalOffsetAt, log.shown(place.physicalOffset));
+    const end = at + (counts?.[number] ?? 1) * DRAFT_RECEIPT.sizeBytes;
+    if (send.refusal === null && send.attempts.every(isStored)) {
+      for (const { place } of send.attempts) {
+        view.setUint32(at, place.queueId);
+        writeU64(view, at + DRAFT_RECEIPT.queueOffsetAt, place.queueOffset);
+        writeU64(view, at + DRAFT_RECEIPT.physicalOffsetAt, log.shown(place.physicalOffset));
+        at += DRAFT_RECEIPT.sizeBytes;
+      }
     } else if (!needsRouting(send)) {
       outcomes.push({ ...outcomeOf(state, send), number });
     }
+    at = end;
   });
   return { kind: 'draftsSent', receipts, outcomes };
+}
+
+function isStored(attempt: Attempt): attempt is Attempt & { readonly place: MessagePlace } {
+  return attempt.place !== null;
 }
 
 function needsRouting({ refusal }: PendingSend): boolean {

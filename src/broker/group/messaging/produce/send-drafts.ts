@@ -12,7 +12,7 @@ import { type Attempt, attemptsOf, type PendingSend, pendingSendOf } from './pen
 import { refuse } from './proposed-sends.ts';
 
 interface DraftsToSend extends SendDraftsRequest {
-  /** Where the id lies within each draft, if this process wrote and validated the drafts. The codec does not carry it. */
+  /** Where the id lies in the draft of each single message that this process wrote and validated. The codec does not carry it. */
   readonly checkedIds?: readonly (PlainProperties | null)[];
   /** Refusals by user, from this leader's own check of principals (cluster/rule-versions.ts). The codec does not carry them. */
   readonly refusals?: ReadonlyMap<string, BrokerError>;
@@ -28,16 +28,14 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
   const view = viewOf(drafts);
   const checker = new DraftChecker(view);
   const layouts = layoutsOf(view);
-  const total = sends.reduce((sum, { count }) => sum + count, 0);
-  if (sends.length > 0 && (total !== layouts.length || sends.some(({ count }) => count === 0)))
-    throw new BrokerError('messageCorrupted', 'The drafts do not match the sends of the request.');
+  const counts = countsOf(request, layouts.length);
   const topics = new Set(request.topics);
   const pending: PendingSend[] = [];
   for (let run = -1, next = 0; next < layouts.length; ) {
     const number = pending.length;
     const drafted = sends[number];
     const layout = layouts[next]!; // below the length
-    const own = layouts.slice(next, next + (drafted?.count ?? 1));
+    const own = layouts.slice(next, next + (counts?.[number] ?? 1));
     next += own.length;
     if (quotaUsers[run + 1]?.from === number) run++;
     const quotaUser = run < 0 ? undefined : quotaUsers[run]?.user;
@@ -73,6 +71,15 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
     pending.push(send);
   }
   return pending;
+}
+
+/** @returns how many drafts each send has; null: one. @throws BrokerError */
+function countsOf({ counts, sends }: DraftsToSend, draftCount: number): readonly number[] | null {
+  const given = sends.length > 0 ? sends.map(({ count }) => count) : counts;
+  if (given === undefined) return null;
+  if (given.reduce((sum, count) => sum + count, 0) === draftCount && !given.includes(0))
+    return given;
+  throw new BrokerError('messageCorrupted', 'The drafts do not match the sends of the request.');
 }
 
 const NO_ATTEMPTS: readonly Attempt[] = [];
