@@ -41,7 +41,6 @@ type Work = keyof typeof WORKS;
 interface Target {
   readonly cluster: TestCluster;
   readonly load: JavaLoad;
-  sentCount: number;
 }
 
 const { values } = parseArgs({
@@ -84,14 +83,12 @@ async function compareWorks(owner: Owner, clusters: readonly TestCluster[], own:
   const open = await startJavaClient(owner, client);
   const targets: Target[] = [];
   for (const cluster of clusters)
-    targets.push({ cluster, load: await open(serversOf(cluster, client)), sentCount: 0 });
+    targets.push({ cluster, load: await open(serversOf(cluster, client)) });
   const receivedCount = (warmUpCount + roundCount + 2) * seconds * RECEIVED_PER_SECOND;
   for (const [at, work] of own.entries()) {
     // The other shapes share most of their code with the work before them.
     const isCold = at === 0 || work === 'receive';
-    for (const target of work === 'receive' ? targets : []) {
-      while (target.sentCount < receivedCount) await run(target, 'grpc');
-    }
+    for (const { load } of work === 'receive' ? targets : []) await load.ensureSent(receivedCount);
     await alternate(targets, isCold ? warmUpCount : 1, (target) => run(target, work));
     const rounds = await alternate(targets, roundCount, (target) => run(target, work));
     for (const [build, each] of rounds.entries())
@@ -101,14 +98,11 @@ async function compareWorks(owner: Owner, clusters: readonly TestCluster[], own:
   }
 }
 
-async function run(target: Target, work: Work): Promise<Round> {
-  const { load } = target;
+function run({ load }: Target, work: Work): Promise<Round> {
   const { shape } = WORKS[work];
-  const round = await (shape === null
+  return shape === null
     ? load.receive(Math.ceil(seconds * RECEIVED_PER_SECOND))
-    : load.send(shape, seconds));
-  if (shape !== null) target.sentCount += round.messages;
-  return round;
+    : load.send(shape, seconds);
 }
 
 function printMedians(name: string, rounds: readonly Round[], first: readonly Round[]): void {

@@ -32,14 +32,19 @@ export function ownBytesOf(pid: number): number {
   return statusBytesOf(pid, 'RssAnon');
 }
 
+/** Resident memory, in which a page that several processes map counts for each in part. So the figures of processes add up. */
+export function proportionalBytesOf(pid: number): number {
+  return statusBytesOf(pid, 'Pss', 'smaps_rollup');
+}
+
 /** The most that it ever had. */
 export function peakResidentBytesOf(pid: number): number {
   return statusBytesOf(pid, 'VmHWM');
 }
 
-function statusBytesOf(pid: number, name: string): number {
+function statusBytesOf(pid: number, name: string, file = 'status'): number {
   const line = new RegExp(`^${name}:\\s+(\\d+) kB$`, 'm').exec(
-    readFileSync(`/proc/${pid}/status`, 'utf8'),
+    readFileSync(`/proc/${pid}/${file}`, 'utf8'),
   );
   if (line === null) throw new Error(`No ${name} of process ${pid}`);
   return Number(line[1]) * KIB;

@@ -11,6 +11,11 @@ export const ROCKETMQ_VERSION = '5.5.0';
 export const KAFKA_VERSION = '4.4.0';
 export const NODE_COUNT = 3;
 export const IN_FLIGHT = 256;
+const POLLER_COUNT = 8;
+/** For each broker group: every poller finishes its batch of 32. */
+export const RECEIVED_EXCESS_MAX = POLLER_COUNT * 32;
+export const WIDE_PRODUCER_COUNT = 200;
+export const WIDE_TOPIC_COUNT = 500;
 
 const CLIENTS = {
   RemotingClient: `org.apache.rocketmq:rocketmq-client:${ROCKETMQ_VERSION}`,
@@ -20,14 +25,21 @@ const CLIENTS = {
 } as const;
 
 export type JavaClient = keyof typeof CLIENTS;
-/** `chinese` has a key outside ASCII, and `ordered` a message group. A `batch` has 16 plain messages. */
-export type Shape = 'plain' | 'chinese' | 'ordered' | 'batch';
+/**
+ * `chinese` has a key outside ASCII, and `ordered` a message group. A `batch` has 16 plain messages. `wide` sends are plain, and
+ * come from many producers to many topics. `fifo` sends are ordered, and go to a topic of that type.
+ */
+export type Shape = 'plain' | 'chinese' | 'ordered' | 'batch' | 'wide' | 'fifo';
 
 export interface Servers {
   readonly address: string;
   /** The processes whose CPU time counts. */
   readonly pids: readonly number[];
   readonly leaderPid?: () => Promise<number>;
+  /** Multiplies the sends in flight and the pollers. Default: 1. */
+  readonly groupCount?: number;
+  /** Absent if the client creates its topics. */
+  readonly createTopics?: (topics: readonly string[]) => Promise<void>;
 }
 
 export interface Round {
@@ -44,10 +56,20 @@ export interface Round {
 
 export interface JavaLoad {
   send(shape: Shape, seconds: number): Promise<Round>;
+  /** Sends until `count` messages were sent in all, so that `receive` has them. */
+  ensureSent(count: number): Promise<void>;
   /** Receives and acknowledges at least `count` of the messages sent. It measures no latency. */
   receive(count: number): Promise<Round>;
   /** Sends at a fixed rate. Latency runs from the planned time of a send to the consumer. */
   pace(messagesPerSecond: number, seconds: number): Promise<Round>;
+  /** Stores the messages that `readBacklog` reads. */
+  fillBacklog(count: number): Promise<void>;
+  /** Reads the whole backlog at least once, and again until the time is over. It measures no latency. */
+  readBacklog(seconds: number): Promise<Round>;
+  /** Opens the producers and topics of `wide` sends. They stay open. */
+  widen(): Promise<void>;
+  /** Ends the client, also for its other clusters. */
+  endProcess(): Promise<void>;
 }
 
 /**
@@ -72,7 +94,7 @@ export async function startJavaClient(
       if (line.value.startsWith('{')) return JSON.parse(line.value);
     }
   };
-  return async ({ address, pids, leaderPid }) => {
+  return async ({ address, pids, leaderPid, groupCount = 1, createTopics }) => {
     const { cluster } = await ask<{ cluster: number }>('open', address);
     const cpuSeconds = () => pids.reduce((sum, pid) => sum + cpuSecondsOf(pid), 0);
     const round = async (command: string, ...words: readonly (string | number)[]) => {
@@ -86,10 +108,36 @@ export async function startJavaClient(
         leaderMicrosPerMessage: ((leaderSeconds() - leaderBefore) * 1e6) / result.messages,
       };
     };
+    let sentCount = 0;
+    const send: JavaLoad['send'] = async (shape, seconds) => {
+      const result = await round('send', shape, groupCount * IN_FLIGHT, seconds);
+      if (shape !== 'wide' && shape !== 'fifo') sentCount += result.messages;
+      return result;
+    };
     return {
-      send: (shape, seconds) => round('send', shape, IN_FLIGHT, seconds),
-      receive: (count) => round('receive', count),
+      send,
+      ensureSent: async (count) => {
+        while (sentCount < count) {
+          if ((await send('plain', 1)).messages === 0) throw new Error('All sends were refused');
+        }
+      },
+      receive: (count) => round('receive', count, groupCount * POLLER_COUNT),
       pace: (messagesPerSecond, seconds) => round('pace', messagesPerSecond, seconds),
+      fillBacklog: async (count) => {
+        await createTopics?.(['bench-backlog']);
+        await round('fill', count, IN_FLIGHT);
+      },
+      readBacklog: (seconds) => round('backlog', seconds),
+      endProcess: async () => {
+        load.child.stdin.end();
+        await load.exited;
+      },
+      widen: async () => {
+        await createTopics?.(
+          Array.from({ length: WIDE_TOPIC_COUNT }, (_, at) => `bench-wide-${at}`),
+        );
+        await round('widen', WIDE_PRODUCER_COUNT, WIDE_TOPIC_COUNT);
+      },
     };
   };
 }

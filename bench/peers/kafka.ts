@@ -1,4 +1,4 @@
-/** Three Kafka nodes in KRaft mode, with a user and TLS on all ports. A write needs two replicas, and each flushes it. */
+/** Three Kafka nodes in KRaft mode, with a user and TLS on all ports. A write needs two replicas. KafkaClient.java decides for each topic whether they sync it. */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { freePorts } from '../../src/io/node/ports.ts';
@@ -12,6 +12,7 @@ import { KAFKA_VERSION, NODE_COUNT, type Servers } from './java-load.ts';
 
 /** In hexadecimal these are the 22 characters of a cluster id, and none is a hyphen that would read as an option. */
 const CLUSTER_ID_SIZE_BYTES = 11;
+const QUICK_START = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
 
 const LOGIN =
   'org.apache.kafka.common.security.plain.PlainLoginModule required ' +
@@ -46,7 +47,6 @@ export async function startKafka(owner: Owner): Promise<Servers> {
       listeners: [`SASL_SSL://${HOST}:${port}`, `CONTROLLER://${HOST}:${controllerPorts[id]}`],
       'log.dirs': join(directory, 'log'),
       'min.insync.replicas': 2,
-      'log.flush.interval.messages': 1,
       'offsets.topic.num.partitions': 1,
       'ssl.keystore.type': 'PEM',
       'ssl.keystore.location': pemPath,
@@ -55,7 +55,11 @@ export async function startKafka(owner: Owner): Promise<Servers> {
       ...USERS,
     });
     const args = ['format', '--cluster-id', clusterId, '--config', path];
-    const format = new JavaProcess(owner, libraries, { main: 'kafka.tools.StorageTool', args });
+    const format = new JavaProcess(owner, libraries, {
+      main: 'kafka.tools.StorageTool',
+      args,
+      vm: QUICK_START,
+    });
     await format.exited;
     if (format.child.exitCode !== 0) throw format.failure();
     return new JavaProcess(owner, libraries, { main: 'kafka.Kafka', args: [path] }).listening(port);

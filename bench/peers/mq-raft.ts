@@ -1,12 +1,13 @@
-/** Three brokers of mq-raft with access control, a quota and TLS on all ports. */
+/** Three brokers and a name server of mq-raft, with access control, a quota and TLS on all ports. */
 import type { Owner } from '../../test/interop/helpers/owner.ts';
 import type { TestCluster } from '../../test/interop/helpers/test-cluster.ts';
-import { startSecuredCluster } from '../secured-cluster.ts';
+import { createTopics, startSecuredCluster } from '../secured-cluster.ts';
 import type { JavaClient, Servers } from './java-load.ts';
 
 export async function startMqRaft(owner: Owner, client: JavaClient): Promise<Servers> {
   const { cluster } = await startSecuredCluster(owner, { isEnforced: true, hasTls: true });
-  return serversOf(cluster, client);
+  const servers = serversOf(cluster, client);
+  return { ...servers, pids: [...servers.pids, cluster.pidOf('namesrv')] };
 }
 
 export function serversOf(cluster: TestCluster, client: JavaClient): Servers {
@@ -15,5 +16,6 @@ export function serversOf(cluster: TestCluster, client: JavaClient): Servers {
     address: client === 'GrpcClient' ? grpc : cluster.nameServer,
     pids: cluster.nodes.map(({ nodeId }) => cluster.pidOf(nodeId)),
     leaderPid: async () => cluster.pidOf(await cluster.leader()),
+    createTopics: (topics) => createTopics(cluster, topics),
   };
 }

@@ -13,7 +13,8 @@ import { writeCertificates } from '../../test/interop/helpers/secured-sender.ts'
 import { waitFor } from '../../test/interop/helpers/test-cluster.ts';
 import { NODE_COUNT, type Servers } from './java-load.ts';
 
-const PERMISSIONS = { publish: ['bench', 'bench-paced', '$JS.>'], subscribe: ['_INBOX.>'] };
+/** `*` stands for every subject without a dot, as the topics are. */
+const PERMISSIONS = { publish: ['*', '$JS.>'], subscribe: ['_INBOX.>'] };
 
 /** @throws Missing */
 export async function startNats(owner: Owner): Promise<Servers> {

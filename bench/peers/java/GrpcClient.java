@@ -1,6 +1,7 @@
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
@@ -20,7 +21,6 @@ import org.apache.rocketmq.client.apis.producer.Producer;
 
 /** RocketMQ's gRPC client with its defaults. It listens as a push consumer, and receives a backlog as a simple consumer. */
 public final class GrpcClient implements Load.Client {
-  private static final int POLLER_COUNT = 8;
   private static final int BATCH_SIZE = 32;
   private static final Duration POLL_TIME = Duration.ofSeconds(5);
   private static final Duration INVISIBLE_TIME = Duration.ofMinutes(5);
@@ -28,15 +28,22 @@ public final class GrpcClient implements Load.Client {
   private static final Duration REQUEST_TIME = Duration.ofSeconds(10);
 
   private final ClientServiceProvider provider = ClientServiceProvider.loadService();
-  private final ExecutorService pollers = Executors.newFixedThreadPool(POLLER_COUNT);
+  private final ExecutorService pollers = Executors.newCachedThreadPool();
+  private final String endpoints;
   private final ClientConfiguration configuration;
   private final Producer producer;
   private SimpleConsumer consumer;
 
-  public GrpcClient(String endpoints) throws ClientException {
+  public GrpcClient(String endpoints, List<String> topics) throws ClientException {
+    this.endpoints = endpoints;
     configuration = ClientConfiguration.newBuilder().setEndpoints(endpoints).setRequestTimeout(REQUEST_TIME)
         .setCredentialProvider(new StaticSessionCredentialsProvider(Load.user, Load.secret)).build();
-    producer = provider.newProducerBuilder().setClientConfiguration(configuration).setTopics(Load.TOPIC).build();
+    producer = provider.newProducerBuilder().setClientConfiguration(configuration).setTopics(topics.get(0)).build();
+  }
+
+  @Override
+  public Load.Client another(List<String> topics) throws ClientException {
+    return new GrpcClient(endpoints, topics);
   }
 
   @Override
@@ -58,7 +65,7 @@ public final class GrpcClient implements Load.Client {
 
   /** Each thread waits for the acknowledgements of its batch before it polls again. */
   @Override
-  public int receive(int count) throws Exception {
+  public int receive(int count, int pollerCount) throws Exception {
     if (consumer == null) {
       consumer = provider.newSimpleConsumerBuilder().setClientConfiguration(configuration).setConsumerGroup(Load.TOPIC)
           .setAwaitDuration(POLL_TIME).setSubscriptionExpressions(Map.of(Load.TOPIC, FilterExpression.SUB_ALL)).build();
@@ -74,7 +81,7 @@ public final class GrpcClient implements Load.Client {
       }
       return null;
     };
-    for (Future<Void> each : pollers.invokeAll(Collections.nCopies(POLLER_COUNT, poller))) each.get();
+    for (Future<Void> each : pollers.invokeAll(Collections.nCopies(pollerCount, poller))) each.get();
     return receivedCount.get();
   }
 }

@@ -9,27 +9,38 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 
 /**
  * Load from an official client, over TLS: {@code Load CLIENT_CLASS USER SECRET}. It answers each line of its input with one line of
  * JSON. {@code open ADDRESS} connects to a cluster; the other commands name a cluster by its position among those:
- * {@code send CLUSTER SHAPE IN_FLIGHT SECONDS}, {@code receive CLUSTER COUNT}, {@code pace CLUSTER PER_SECOND SECONDS}.
+ * {@code send CLUSTER SHAPE IN_FLIGHT SECONDS}, {@code receive CLUSTER COUNT POLLERS}, {@code pace CLUSTER PER_SECOND SECONDS},
+ * {@code fill CLUSTER COUNT IN_FLIGHT} before {@code backlog CLUSTER SECONDS}, and {@code widen CLUSTER PRODUCERS TOPICS} before
+ * sends of the shape {@code wide}.
  */
 public final class Load {
   static final String TOPIC = "bench";
   /** Has no backlog, so its consumer gets each message at once. */
   static final String PACED_TOPIC = "bench-paced";
+  /** Is filled once, and read to its end again and again. So no client fetches messages that are not counted. */
+  static final String BACKLOG_TOPIC = "bench-backlog";
+  /** Takes only ordered messages. */
+  static final String FIFO_TOPIC = "bench-fifo";
+  static final String WIDE_TOPIC_PREFIX = "bench-wide-";
   static final int QUEUE_COUNT = 4;
   private static final int BODY_SIZE_BYTES = 1024;
   private static final int BATCH_SIZE = 16;
   private static final int MESSAGE_GROUP_COUNT = 1000;
   private static final long WAIT_SECONDS_MAX = 90;
   private static final long RETRY_PAUSE_MS = 200;
+  private static final long ARRIVAL_POLL_MS = 5;
   private static final long NS_PER_SECOND = 1_000_000_000L;
 
   static String user;
@@ -38,7 +49,11 @@ public final class Load {
   /** {@code messageGroup} is null unless the message is ordered. */
   record Outgoing(String topic, String key, String messageGroup, byte[] body) {}
 
+  /** Its public constructor takes an address and a list of topics. The clients of NATS and Kafka create those topics. */
   interface Client {
+    /** Opens another producer with its own connections, for some of this client's topics. */
+    Client another(List<String> topics) throws Exception;
+
     /** Calls back with null when the message is acknowledged. */
     void send(Outgoing message, Consumer<Throwable> done) throws Exception;
 
@@ -50,12 +65,22 @@ public final class Load {
     void listen(Consumer<ByteBuffer> onBody) throws Exception;
 
     /** Receives and acknowledges at least {@code count} messages of {@link #TOPIC}, and returns how many. */
-    default int receive(int count) throws Exception {
-      throw new UnsupportedOperationException("Only the gRPC client measures a backlog");
+    default int receive(int count, int pollerCount) throws Exception {
+      throw new UnsupportedOperationException("Only the gRPC client receives");
+    }
+
+    /** Consumes all {@code count} messages of {@link #BACKLOG_TOPIC}, and records its progress as the client does by default. */
+    default void readBacklog(int count) throws Exception {
+      throw new UnsupportedOperationException("The gRPC client uses receive");
     }
   }
 
+  private record Lane(Client client, String topic) {}
+
+  private final String clientClass;
+  private final String address;
   private final Client client;
+  private final List<Lane> wideLanes = new ArrayList<>();
   private final byte[] body = new byte[BODY_SIZE_BYTES];
   private final List<Long> latenciesNs = Collections.synchronizedList(new ArrayList<>());
   private final AtomicInteger refusedCount = new AtomicInteger();
@@ -63,12 +88,20 @@ public final class Load {
   private final Set<Long> awaitedNs = ConcurrentHashMap.newKeySet();
   private volatile boolean hasConsumed;
   private long keyCount;
+  private Client backlogClient;
+  private int backlogCount;
 
-  private Load(Client client) throws Exception {
-    this.client = client;
+  private Load(String clientClass, String address) throws Exception {
+    this.clientClass = clientClass;
+    this.address = address;
+    client = open(List.of(TOPIC, PACED_TOPIC));
     new Random(1).nextBytes(body);
-    awaitSend(TOPIC);
-    awaitSend(PACED_TOPIC);
+    awaitSend(client, TOPIC);
+    awaitSend(client, PACED_TOPIC);
+  }
+
+  private Client open(List<String> topics) throws Exception {
+    return (Client) Class.forName(clientClass).getConstructor(String.class, List.class).newInstance(address, topics);
   }
 
   public static void main(String[] args) {
@@ -80,7 +113,7 @@ public final class Load {
       for (String line; (line = input.readLine()) != null; ) {
         String[] words = line.split(" ");
         if (words[0].equals("open")) {
-          loads.add(new Load((Client) Class.forName(args[0]).getConstructor(String.class).newInstance(words[1])));
+          loads.add(new Load(args[0], words[1]));
           System.out.println("{\"cluster\":" + (loads.size() - 1) + "}");
         } else System.out.println(loads.get(Integer.parseInt(words[1])).run(words));
       }
@@ -98,8 +131,11 @@ public final class Load {
     refusedCount.set(0);
     long startNs = System.nanoTime();
     int count = switch (words[0]) {
-      case "send" -> send(words[2], Integer.parseInt(words[3]), Double.parseDouble(words[4]));
-      case "receive" -> client.receive(Integer.parseInt(words[2]));
+      case "send" -> send(lanesOf(words[2]), words[2], Integer.parseInt(words[3]), during(words[4]));
+      case "fill" -> fill(Integer.parseInt(words[2]), Integer.parseInt(words[3]));
+      case "backlog" -> readBacklog(during(words[2]));
+      case "widen" -> widen(Integer.parseInt(words[2]), Integer.parseInt(words[3]));
+      case "receive" -> client.receive(Integer.parseInt(words[2]), Integer.parseInt(words[3]));
       case "pace" -> pace(Integer.parseInt(words[2]), Double.parseDouble(words[3]));
       default -> throw new IllegalArgumentException(words[0]);
     };
@@ -110,24 +146,66 @@ public final class Load {
         count, refusedCount.get(), perSecond, quantileMs(0.5), quantileMs(0.99), quantileMs(0.999));
   }
 
-  /** A closed loop: each answer permits the next send. */
-  private int send(String shape, int inFlight, double seconds) throws Exception {
+  private static BooleanSupplier during(String seconds) {
+    long endNs = System.nanoTime() + (long) (Double.parseDouble(seconds) * NS_PER_SECOND);
+    return () -> System.nanoTime() < endNs;
+  }
+
+  private List<Lane> lanesOf(String shape) {
+    return shape.equals("wide") ? wideLanes : List.of(new Lane(client, shape.equals("fifo") ? FIFO_TOPIC : TOPIC));
+  }
+
+  private int fill(int count, int inFlight) throws Exception {
+    backlogClient = open(List.of(BACKLOG_TOPIC));
+    awaitSend(backlogClient, BACKLOG_TOPIC);
+    long endKey = keyCount + count - 1;
+    backlogCount = 1 + send(List.of(new Lane(backlogClient, BACKLOG_TOPIC)), "plain", inFlight, () -> keyCount < endKey);
+    return backlogCount;
+  }
+
+  private int readBacklog(BooleanSupplier goesOn) throws Exception {
+    int count = 0;
+    do {
+      backlogClient.readBacklog(backlogCount);
+      count += backlogCount;
+    } while (goesOn.getAsBoolean());
+    return count;
+  }
+
+  /** Each topic belongs to one producer. */
+  private int widen(int producerCount, int topicCount) throws Exception {
+    List<String> topics = IntStream.range(0, topicCount).mapToObj(at -> WIDE_TOPIC_PREFIX + at).toList();
+    Client first = open(topics);
+    for (int at = 0; at < producerCount; at++) {
+      List<String> own = topics.subList(at * topicCount / producerCount, (at + 1) * topicCount / producerCount);
+      Client producer = at == 0 ? first : first.another(own);
+      for (String topic : own) wideLanes.add(new Lane(producer, topic));
+    }
+    // Otherwise a producer's sends would follow each other, and share a packet.
+    Collections.shuffle(wideLanes, new Random(1));
+    for (Lane lane : wideLanes) awaitSend(lane.client(), lane.topic());
+    return topicCount;
+  }
+
+  /** A closed loop: each answer permits the next send. The lanes take turns. */
+  private int send(List<Lane> lanes, String shape, int inFlight, BooleanSupplier goesOn) throws Exception {
     int size = shape.equals("batch") ? BATCH_SIZE : 1;
     Semaphore free = new Semaphore(inFlight);
     String keyPrefix = shape.equals("chinese") ? "\u8ba2\u5355-" : "key-";
-    for (long startNs = System.nanoTime(); System.nanoTime() - startNs < seconds * NS_PER_SECOND; ) {
+    for (int turn = 0; goesOn.getAsBoolean(); turn++) {
       acquire(free, size);
-      String messageGroup = shape.equals("ordered") ? "group-" + keyCount % MESSAGE_GROUP_COUNT : null;
+      Lane lane = lanes.get(turn % lanes.size());
+      String messageGroup = shape.equals("ordered") || shape.equals("fifo") ? "group-" + keyCount % MESSAGE_GROUP_COUNT : null;
       List<Outgoing> batch = new ArrayList<>(size);
-      while (batch.size() < size) batch.add(new Outgoing(TOPIC, keyPrefix + keyCount++, messageGroup, body));
+      while (batch.size() < size) batch.add(new Outgoing(lane.topic(), keyPrefix + keyCount++, messageGroup, body));
       long sentAtNs = System.nanoTime();
       Consumer<Throwable> done = failure -> {
         if (failure == null) latenciesNs.add(System.nanoTime() - sentAtNs);
         else refusedCount.incrementAndGet();
         free.release(size);
       };
-      if (size == 1) sendOne(batch.get(0), done);
-      else client.send(batch, done);
+      if (size == 1) sendOne(lane.client(), batch.get(0), done);
+      else lane.client().send(batch, done);
     }
     acquire(free, inFlight);
     return size * latenciesNs.size();
@@ -141,11 +219,11 @@ public final class Load {
       while (System.nanoTime() < plannedNs) LockSupport.parkNanos(plannedNs - System.nanoTime());
       byte[] stamped = ByteBuffer.wrap(body.clone()).putLong(plannedNs).array();
       awaitedNs.add(plannedNs);
-      sendOne(new Outgoing(PACED_TOPIC, "key-" + keyCount++, null, stamped), failure -> {
+      sendOne(client, new Outgoing(PACED_TOPIC, "key-" + keyCount++, null, stamped), failure -> {
         if (failure != null && awaitedNs.remove(plannedNs)) refusedCount.incrementAndGet();
       });
     }
-    for (long endNs = deadlineNs(); !awaitedNs.isEmpty(); Thread.sleep(RETRY_PAUSE_MS)) {
+    for (long endNs = deadlineNs(); !awaitedNs.isEmpty(); Thread.sleep(ARRIVAL_POLL_MS)) {
       if (System.nanoTime() > endNs) throw new IllegalStateException(awaitedNs.size() + " messages did not come");
     }
     return latenciesNs.size();
@@ -162,15 +240,15 @@ public final class Load {
     });
     for (long endNs = deadlineNs(); !hasConsumed; Thread.sleep(RETRY_PAUSE_MS)) {
       if (System.nanoTime() > endNs) throw new IllegalStateException("The consumer got no message");
-      awaitSend(PACED_TOPIC);
+      awaitSend(client, PACED_TOPIC);
     }
   }
 
   /** The servers may still be electing a leader. */
-  private void awaitSend(String topic) throws Exception {
+  private void awaitSend(Client sender, String topic) throws Exception {
     for (long endNs = deadlineNs(); ; Thread.sleep(RETRY_PAUSE_MS)) {
       CompletableFuture<Throwable> outcome = new CompletableFuture<>();
-      sendOne(new Outgoing(topic, "key-" + keyCount++, null, body), outcome::complete);
+      sendOne(sender, new Outgoing(topic, "key-" + keyCount++, null, body), outcome::complete);
       Throwable failure = outcome.get(WAIT_SECONDS_MAX, TimeUnit.SECONDS);
       if (failure == null) return;
       if (System.nanoTime() > endNs) throw new IllegalStateException("No send succeeded", failure);
@@ -178,9 +256,9 @@ public final class Load {
   }
 
   /** The clients report some refusals by an exception and others to the callback. */
-  private void sendOne(Outgoing message, Consumer<Throwable> done) {
+  private static void sendOne(Client sender, Outgoing message, Consumer<Throwable> done) {
     try {
-      client.send(message, done);
+      sender.send(message, done);
     } catch (Exception refusal) {
       done.accept(refusal);
     }
@@ -188,6 +266,10 @@ public final class Load {
 
   private static void acquire(Semaphore free, int count) throws InterruptedException {
     if (!free.tryAcquire(count, WAIT_SECONDS_MAX, TimeUnit.SECONDS)) throw new IllegalStateException("A send got no answer");
+  }
+
+  static void awaitAll(CountDownLatch missing) throws InterruptedException {
+    if (!missing.await(WAIT_SECONDS_MAX, TimeUnit.SECONDS)) throw new IllegalStateException(missing.getCount() + " messages did not come");
   }
 
   private static long deadlineNs() {

@@ -1,6 +1,7 @@
 import io.nats.client.Connection;
 import io.nats.client.JetStream;
 import io.nats.client.JetStreamApiException;
+import io.nats.client.MessageConsumer;
 import io.nats.client.Nats;
 import io.nats.client.Options;
 import io.nats.client.PublishOptions;
@@ -9,24 +10,38 @@ import io.nats.client.api.StorageType;
 import io.nats.client.api.StreamConfiguration;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.function.Consumer;
 
-/** The client of NATS with its defaults. Each message has an id, which JetStream checks for duplicates. */
+/**
+ * The client of NATS with its defaults. Each message has an id, which JetStream checks for duplicates. A client's topics are the
+ * subjects of one stream, which is named after the first.
+ */
 public final class NatsClient implements Load.Client {
   private static final int REPLICA_COUNT = 3;
   private static final int CREATE_ATTEMPTS_MAX = 50;
   private static final long RETRY_PAUSE_MS = 200;
 
+  private final String leaderAddress;
   private final Connection connection;
   private final JetStream stream;
+  private int backlogReadCount;
 
   /** Sends go straight to the leader of the stream. A server's name is its port. */
-  public NatsClient(String address) throws Exception {
-    Connection first = connect(address);
-    String leader = createStream(first);
-    first.close();
-    connection = connect(address.replaceFirst("\\d+$", leader));
+  public NatsClient(String address, List<String> topics) throws Exception {
+    this(address.replaceFirst("\\d+$", createStream(address, topics)));
+  }
+
+  private NatsClient(String leaderAddress) throws Exception {
+    this.leaderAddress = leaderAddress;
+    connection = connect(leaderAddress);
     stream = connection.jetStream();
+  }
+
+  @Override
+  public Load.Client another(List<String> topics) throws Exception {
+    return new NatsClient(leaderAddress);
   }
 
   @Override
@@ -38,7 +53,22 @@ public final class NatsClient implements Load.Client {
   @Override
   public void listen(Consumer<ByteBuffer> onBody) throws Exception {
     var configuration = ConsumerConfiguration.builder().durable(Load.PACED_TOPIC).filterSubject(Load.PACED_TOPIC).build();
-    connection.getStreamContext(Load.TOPIC).createOrUpdateConsumer(configuration).consume(message -> {
+    consume(Load.TOPIC, configuration, onBody);
+  }
+
+  /** Each reading has a new durable consumer. */
+  @Override
+  public void readBacklog(int count) throws Exception {
+    CountDownLatch missing = new CountDownLatch(count);
+    String name = Load.BACKLOG_TOPIC + backlogReadCount++;
+    var consumer = consume(Load.BACKLOG_TOPIC, ConsumerConfiguration.builder().durable(name).build(), body -> missing.countDown());
+    Load.awaitAll(missing);
+    consumer.close();
+    connection.jetStreamManagement().deleteConsumer(Load.BACKLOG_TOPIC, name);
+  }
+
+  private MessageConsumer consume(String streamName, ConsumerConfiguration configuration, Consumer<ByteBuffer> onBody) throws Exception {
+    return connection.getStreamContext(streamName).createOrUpdateConsumer(configuration).consume(message -> {
       onBody.accept(ByteBuffer.wrap(message.getData()));
       message.ack();
     });
@@ -49,12 +79,15 @@ public final class NatsClient implements Load.Client {
   }
 
   /** Fails until all servers have joined. Returns the name of the leader. */
-  private static String createStream(Connection connection) throws Exception {
-    var configuration = StreamConfiguration.builder().name(Load.TOPIC).subjects(Load.TOPIC, Load.PACED_TOPIC)
+  private static String createStream(String address, List<String> topics) throws Exception {
+    Connection connection = connect(address);
+    var configuration = StreamConfiguration.builder().name(topics.get(0)).subjects(topics)
         .storageType(StorageType.File).replicas(REPLICA_COUNT).build();
     for (int attempt = 1; ; attempt++) {
       try {
-        return connection.jetStreamManagement().addStream(configuration).getClusterInfo().getLeader();
+        String leader = connection.jetStreamManagement().addStream(configuration).getClusterInfo().getLeader();
+        connection.close();
+        return leader;
       } catch (IOException | JetStreamApiException refusal) {
         if (attempt == CREATE_ATTEMPTS_MAX) throw refusal;
         Thread.sleep(RETRY_PAUSE_MS);

@@ -1,5 +1,6 @@
 import java.nio.ByteBuffer;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
 import java.util.function.Consumer;
 import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
@@ -11,27 +12,39 @@ import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendCallback;
 import org.apache.rocketmq.client.producer.SendResult;
 import org.apache.rocketmq.client.producer.SendStatus;
+import org.apache.rocketmq.client.producer.selector.SelectMessageQueueByHash;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageConst;
 
 /** RocketMQ's classic client with its defaults. It listens as a push consumer. */
 public final class RemotingClient implements Load.Client {
+  private static final int BATCH_DELAY_MS_MAX = 30_000;
+
   private final AclClientRPCHook signer = new AclClientRPCHook(new SessionCredentials(Load.user, Load.secret));
   private final String nameServer;
   private final DefaultMQProducer producer;
+  private int backlogReadCount;
 
-  public RemotingClient(String nameServer) throws Exception {
+  public RemotingClient(String nameServer, List<String> topics) throws Exception {
     this.nameServer = nameServer;
     producer = new DefaultMQProducer(Load.TOPIC, signer);
     producer.setUseTLS(true);
     producer.setNamesrvAddr(nameServer);
+    // Two threads of each producer wake at half this interval, also without setAutoBatch. At the default of 10 ms, 200 producers fill two cores.
+    if (topics.get(0).startsWith(Load.WIDE_TOPIC_PREFIX)) producer.batchMaxDelayMs(BATCH_DELAY_MS_MAX);
     producer.start();
   }
 
   @Override
+  public Load.Client another(List<String> topics) throws Exception {
+    return new RemotingClient(nameServer, topics);
+  }
+
+  @Override
   public void send(Load.Outgoing outgoing, Consumer<Throwable> done) throws Exception {
-    producer.send(messageOf(outgoing), callbackOf(done));
+    if (outgoing.messageGroup() == null) producer.send(messageOf(outgoing), callbackOf(done));
+    else producer.send(messageOf(outgoing), new SelectMessageQueueByHash(), outgoing.messageGroup(), callbackOf(done));
   }
 
   @Override
@@ -61,15 +74,30 @@ public final class RemotingClient implements Load.Client {
 
   @Override
   public void listen(Consumer<ByteBuffer> onBody) throws Exception {
-    DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(Load.PACED_TOPIC, signer, new AllocateMessageQueueAveragely());
+    pushConsumer(Load.PACED_TOPIC, Load.PACED_TOPIC, onBody).start();
+  }
+
+  /** Each reading has a new consumer group. It uses the producer's connections, so that no handshake is measured. */
+  @Override
+  public void readBacklog(int count) throws Exception {
+    CountDownLatch missing = new CountDownLatch(count);
+    var consumer = pushConsumer(Load.BACKLOG_TOPIC, Load.BACKLOG_TOPIC + backlogReadCount++, body -> missing.countDown());
+    consumer.setInstanceName(producer.getInstanceName());
+    consumer.start();
+    Load.awaitAll(missing);
+    consumer.shutdown();
+  }
+
+  private DefaultMQPushConsumer pushConsumer(String topic, String group, Consumer<ByteBuffer> onBody) throws Exception {
+    DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(group, signer, new AllocateMessageQueueAveragely());
     consumer.setUseTLS(true);
     consumer.setNamesrvAddr(nameServer);
     consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
-    consumer.subscribe(Load.PACED_TOPIC, "*");
+    consumer.subscribe(topic, "*");
     consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
       messages.forEach(message -> onBody.accept(ByteBuffer.wrap(message.getBody())));
       return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
     });
-    consumer.start();
+    return consumer;
   }
 }

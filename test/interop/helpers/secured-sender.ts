@@ -41,13 +41,13 @@ export function openSender(
 }
 
 /** One node certificate for all servers on loopback. @returns their flags, and the authority for clients */
-export function writeCertificates(directory: string) {
+export function writeCertificates(directory: string, hosts: readonly string[] = ['127.0.0.1']) {
   const validity = { validFromMs: 0, validToMs: Date.UTC(2100, 0) };
   const authority = createAuthority(validity);
   const { cert, key } = issueCertificate(authority, {
     ...validity,
     identity: { role: 'node', name: 'any' },
-    hosts: ['127.0.0.1'],
+    hosts,
   });
   const [pem, ca] = [join(directory, 'node.pem'), join(directory, 'ca.crt')];
   writeFileSync(pem, cert + key);
