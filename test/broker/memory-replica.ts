@@ -414,7 +414,11 @@ export class MemoryReplica implements Replica {
         syncSecondsSum: 0,
       },
     };
-    return log as CommitLog;
+    const durable = (): CommitLog['durable'] => ({
+      term: this.#term,
+      last: { index: LogIndex(this.#nextIndex - 1), term: this.applied.at(-1)?.term ?? Term(0) },
+    });
+    return Object.defineProperty(log, 'durable', { get: durable }) as CommitLog;
   }
 }
 

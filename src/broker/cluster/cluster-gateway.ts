@@ -48,6 +48,7 @@ import { passedOn, withStoringGroup } from './forwarded-sends.ts';
 import type { Gateway } from './gateway.ts';
 import { routesElsewhere } from './holders.ts';
 import { JointAcks } from './joint-acks.ts';
+import { KnownEnds, needsEnds } from './known-ends.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { isMisrouted } from './outdated-layouts.ts';
 import { orderHomeUnknown } from './placement.ts';
@@ -78,6 +79,7 @@ export class ClusterGateway implements Gateway {
   readonly #options: ClusterGatewayOptions;
   readonly #sends: SendBatcher;
   readonly #acks: JointAcks;
+  readonly #ends = new KnownEnds(() => this.logEnd());
   #pollCount = 0;
   /** All requests with an unknown issuer share one lookup at a time. */
   #issuerLookup: Promise<boolean> | null = null;
@@ -136,6 +138,7 @@ export class ClusterGateway implements Gateway {
     return this.#options.own.founder();
   }
 
+  readonly logEnd: Gateway['logEnd'] = () => this.#options.own.logEnd();
   readonly listed: Gateway['listed'] = (key) => this.#options.own.listed(key);
 
   get waitingCount(): number {
@@ -157,6 +160,7 @@ export class ClusterGateway implements Gateway {
   }
 
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
+    if (needsEnds(request)) return this.#ends.poll(request, (each) => this.#call(each, context));
     if (request.kind !== 'ack' && !isLoneSend(request)) return this.#call(request, context);
     return awaited(context, (waiter) => this.submit(request, waiter));
   }
@@ -340,7 +344,7 @@ export class ClusterGateway implements Gateway {
     if (isMisrouted(own, call))
       return this.answer({ ...call, hops: 0, spreadTopic: undefined }, signal);
     const { request } = call;
-    const isOwn = this.#isOwn(request) && !isLoneSend(request);
+    const isOwn = this.#isOwn(request) && !isLoneSend(request) && !needsEnds(request);
     if (isOwn || call.hops > 0 || call.group !== undefined) return own.answer(call, signal);
     const askOwn: AskOwn = async (request, context) => {
       const remainingMs = context.deadlineAtMonotonicMs - clock.monotonicMs();
@@ -352,10 +356,13 @@ export class ClusterGateway implements Gateway {
     const budgetMs = Math.min(call.remainingMs, GATEWAY_LIMITS.callMsMax);
     const deadlineAtMonotonicMs = clock.monotonicMs() + budgetMs;
     const context = { deadlineAtMonotonicMs, signal, authorizedUsers: call.authorizedUsers };
+    const route = (each: BrokerRequest) => this.#route(askOwn, each, context);
     try {
       const response = await (isLoneSend(request)
         ? this.call(request, context)
-        : this.#route(askOwn, request, context));
+        : needsEnds(request)
+          ? this.#ends.poll(request, route)
+          : route(request));
       return { kind: 'answer', response };
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;

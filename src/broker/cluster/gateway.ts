@@ -1,6 +1,7 @@
 /** A node's entry point for its broker group. It takes each call to the leader. */
 
 import type { NodeId } from '../../base/units.ts';
+import type { LogEnd } from '../../protocol/requests/consume.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 import {
@@ -17,6 +18,7 @@ import {
 } from '../common/broker-api.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
 import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
+import { logEndOf } from '../common/log-ends.ts';
 import { asBrokerError } from './gateway-errors.ts';
 import { LeaderCalls, type LeaderCallsOptions } from './leader-calls.ts';
 import { liveNodesOf } from './live-nodes.ts';
@@ -33,6 +35,8 @@ export interface Gateway extends BrokerGateway {
   /** The topic's layout, as far as this node has applied its log. */
   layout(topic: string): TopicLayout | null;
   hasTopic(topic: string): boolean;
+  /** Where this node's own log ends. */
+  logEnd(): LogEnd;
   /** Whether another node is known to lead, whose state may be newer. */
   isFollower(): boolean;
   /** Whether every member knows this form of sends, with all its fields. */
@@ -98,6 +102,10 @@ class GroupGateway implements Gateway {
 
   hasTopic(topic: string): boolean {
     return this.#options.replica.state.topic(topic) !== null;
+  }
+
+  logEnd(): LogEnd {
+    return logEndOf(this.#options.replica);
   }
 
   isFollower(): boolean {

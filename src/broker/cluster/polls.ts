@@ -2,6 +2,7 @@
 
 import { hasReason } from '../../compat/failure-reasons.ts';
 import type { Clock } from '../../io/clock.ts';
+import type { LogEnd } from '../../protocol/requests/consume.ts';
 import { isFixed } from '../../protocol/topic-layout.ts';
 import {
   type AnswerTo,
@@ -13,6 +14,7 @@ import {
   type TopicDescription,
 } from '../common/broker-api.ts';
 import { OTHER_GROUPS } from '../common/limits/cluster.ts';
+import { withNewerEnds } from '../common/log-ends.ts';
 import { type HolderOptions, pollableGroups } from './holders.ts';
 
 type Received = AnswerTo<ReceiveRequest>;
@@ -46,6 +48,8 @@ export async function pollHolders(
   const turn = nextTurn();
   const attemptId = request.attemptId || `${groupId}.${clock.wallMs()}.${turn}`;
   const endMs = Math.min(clock.monotonicMs() + request.waitMs, context.deadlineAtMonotonicMs);
+  let logEnds: readonly LogEnd[] = [];
+  const withEnds = (found: Received) => (logEnds.length === 0 ? found : { ...found, logEnds });
   for (let isFirst = true; ; isFirst = false) {
     const firstAt = turn % Math.max(1, holders.length);
     const inTurn =
@@ -57,25 +61,24 @@ export async function pollHolders(
     let isStopped = false;
     for (const brokerGroup of inTurn) {
       const leftMs = Math.max(0, endMs - clock.monotonicMs());
-      const poll = {
-        ...request,
-        attemptId,
-        waitMs: Math.min(waitMs, leftMs),
-        ...(!isFirst && { isContinued: true }),
-      };
+      const poll = { ...request, attemptId, waitMs: Math.min(waitMs, leftMs) };
       const found = await (inTurn.length === 1
         ? ask(brokerGroup, poll, context)
         : pollOne(options, brokerGroup, poll, context));
-      if (found instanceof BrokerError) failures.push(found);
-      else if (found.messages.length > 0) return found;
-      else isStopped ||= found.isStopped === true;
+      if (found instanceof BrokerError) {
+        failures.push(found);
+        continue;
+      }
+      if (found.logEnds !== undefined) logEnds = withNewerEnds(logEnds, found.logEnds);
+      if (found.messages.length > 0) return withEnds(found);
+      isStopped ||= found.isStopped === true;
     }
     const [failure] = failures;
     if (failure !== undefined && failures.length === inTurn.length) throw failure;
     // A broker group answers early when the deadline is near, or the caller has gone.
     const isCut = inTurn.length === 1 && clock.monotonicMs() - roundAtMs < waitMs / 2;
     if (isCut || isStopped || clock.monotonicMs() >= endMs || context.signal.aborted)
-      return { kind: 'received', messages: [] };
+      return withEnds({ kind: 'received', messages: [] });
     holders = await pollableGroups(options, topic, local.topic(topic));
   }
 }

@@ -35,6 +35,10 @@ export interface SqlFilter {
   readonly sql: string;
 }
 
+export function isFiltered(filter: MessageFilter): boolean {
+  return 'sql' in filter || filter.tags.length > 0;
+}
+
 const TAG_OF_TAGS = 3 * 8 + SIZED;
 const TAG_OF_SQL = 11 * 8 + SIZED;
 const tags = listOf(text);
@@ -71,6 +75,9 @@ export const delivered = {
   deadLetterOf: field(18, orNull(message({ topic: field(1, text), messageId: field(2, text) }))),
 };
 
+/** Where the log of a broker group has ended, and the term of its last entry. */
+const logEnd = { brokerGroup: field(1, text), term: field(2, u64), endOffset: field(3, u64) };
+
 export const receive = defineRequest('receive', 11, {
   stream: 'polls',
   needs: consumes,
@@ -98,13 +105,15 @@ export const receive = defineRequest('receive', 11, {
     quotaUser: field(15, optional(text)),
     /** The caller is an official gRPC client that has not told the node its type. It gets nothing unless the leader knows it. */
     mayBeLite: field(16, optional(flag)),
-    /** The client's poll has waited before, so its filter may be outdated and skips no message. */
-    isContinued: field(30, optional(flag)),
+    /** The filter may be outdated for all messages after these. Absent: for those after the poll's arrival at the leader. */
+    knownEnds: field(31, optional(list(logEnd))),
   },
   answer: answer('received', 11, {
     messages: field(1, list(delivered)),
     /** The poll ended at a message that only the client's next one may skip. */
     isStopped: field(2, optional(flag)),
+    /** Only in the answer to a poll with `knownEnds`. */
+    logEnds: field(3, optional(list(logEnd))),
   }),
   routeBy: ({ topic, isLite }) => ({ to: isLite === true ? 'orderHome' : 'holdersInTurn', topic }),
   nameHandles: (received, name) => ({
@@ -308,6 +317,7 @@ export const resetOffset = defineRequest('resetOffset', 24, {
 });
 
 export type DeliveredMessage = ValueOf<typeof delivered>;
+export type LogEnd = ValueOf<typeof logEnd>;
 export type ReceiveRequest = RequestOf<typeof receive>;
 export type AckRequest = RequestOf<typeof ack>;
 export type ConnectionLostRequest = RequestOf<typeof connectionLost>;

@@ -33,13 +33,15 @@ export const LEADER_SHARES = {
 /**
  * A client may change its filter while its pull or poll waits, and need not tell anybody. So a request never skips a message
  * that was stored after it arrived. It stops there and ends early, and the client's next request has the filter that counts.
- * A classic pull may have been on its way for long, so it skips only messages of which the previous answer has told.
+ * A request may have been on its way for long, so it skips only messages that were known before (last-pulls.ts, known-ends.ts).
  */
 export const STOPPED = {
   /** How long it still waits for a match, so that a run of unwanted messages costs one more request, not one each. */
   waitMsMax: 1_000,
   /** A poll ends at once if more messages follow in the queue. */
   lookAheadMax: 64,
+  /** Push consumers whose last answer a node remembers. One that is forgotten needs one more poll. */
+  loopsMax: 10_000,
 } as const;
 
 /** Bounds of the leader's cache of filter results. */

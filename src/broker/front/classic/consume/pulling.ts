@@ -5,6 +5,7 @@ import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { type ExtValues, readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import { PULL, PULL_FLAG } from '../../../../protocol/remoting/requests.ts';
 import { stampGroupNumber } from '../../../../protocol/remoting/shown-offset.ts';
+import { isFiltered } from '../../../../protocol/requests/consume.ts';
 import { SITE_NAME } from '../../../../protocol/requests/sites.ts';
 import {
   type AnswerTo,
@@ -188,10 +189,6 @@ function filterFor(header: PullHeader, { members }: Environment): MessageFilter 
     CODE.subscriptionNotLatest,
     `The subscription of consumer group "${group}" to topic "${topic}" has changed. Retry after its next heartbeat.`,
   );
-}
-
-function isFiltered(filter: MessageFilter): boolean {
-  return 'sql' in filter || filter.tags.length > 0;
 }
 
 /** Runs in the background and is rate-limited: the client also saves its offsets every 5 s. */

@@ -6,6 +6,7 @@ import type { HandleOutcome } from '../../../../store/state/derived-state.ts';
 import type { DeadLetterRequest } from '../../../common/broker-api.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { NAME_LIMITS } from '../../../common/limits/metadata.ts';
+import { logEndOf } from '../../../common/log-ends.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { freshAnswer } from '../../core/leader/fresh-answer.ts';
 import { decided, type Handlers, read } from '../../core/leader/handlers.ts';
@@ -43,7 +44,11 @@ export function consumeHandlers(
     renewer.release(clientId);
   };
   return {
-    receive: decided((request, call) => receiving.receive(request, call)),
+    receive: decided((request, call) => {
+      const polling = receiving.receive(request, call);
+      if (request.knownEnds === undefined) return polling;
+      return polling.then((received) => ({ ...received, logEnds: [logEndOf(context.replica)] }));
+    }),
     ack: decided(async (request) => ({
       kind: 'acked',
       outcomes: await acknowledging.acknowledge(request),

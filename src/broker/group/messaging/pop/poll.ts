@@ -19,7 +19,7 @@ export interface PollOptions {
   readonly request: ReceiveRequest;
   /** The request's filter. */
   readonly matcher: Matcher;
-  /** The end of the log when the poll arrived. The filter skips no later message (`STOPPED`). */
+  /** The end of the log before the poll was made. The filter skips no later message (`STOPPED`). */
   readonly skipEnd: number;
   readonly waitMs: number;
   /** The broker's own poll, which only moves the consumer group on. It is planned during a pause too. */
@@ -91,6 +91,10 @@ export class Poll {
 
   get isOwn(): boolean {
     return this.#options.isOwn;
+  }
+
+  get mayWait(): boolean {
+    return this.#options.waitMs > 0;
   }
 
   get skipEnd(): number {

@@ -251,7 +251,8 @@ export class PopDispatcher {
       if (plan === null || (plan.nextOffsets.size === 0 && plan.unread.length === 0)) {
         const views = plan?.stoppedIn ?? [];
         if (views.length > 0) stopped ??= { poll, views };
-        poll.onNothingFound(views.length > 0 ? 'stopped' : 'empty');
+        const isStopped = views.length > 0 && this.#stopped.isWorthRepeating({ poll, views });
+        poll.onNothingFound(isStopped ? 'stopped' : 'empty');
         continue;
       }
       for (const unit of plan.unread) unread.push({ matcher, unit });

@@ -17,9 +17,10 @@ import {
 import { BrokerError, type ReceiveRequest } from '../../../common/broker-api.ts';
 import { LEADER_SHARES, CONSUME_LIMITS as LIMITS } from '../../../common/limits/consume.ts';
 import { NAME_LIMITS } from '../../../common/limits/metadata.ts';
+import { knownEndIn, logEndOf } from '../../../common/log-ends.ts';
 import { checkGroupName, checkTopicName, liteHomeOf, quoted } from '../../../common/names.ts';
 import { deliveryMarkAt, issuerSuffixOf, withCrashCount } from '../../../common/receipt-handle.ts';
-import { type Matcher, Matchers } from '../../core/consume/matcher.ts';
+import { Matchers } from '../../core/consume/matcher.ts';
 import { WaitingRoom } from '../../core/consume/waiting-room.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { PERMISSION, topicNotFound, topicNotReadable } from '../../core/metadata/metadata.ts';
@@ -92,10 +93,7 @@ export class ReceiveMessage {
     const { retries, turns, lite } = this.#options;
     checkReceive(asked);
     const matcher = this.#matchers.of(asked);
-    const skipEnd = this.#skipEndOf(
-      matcher,
-      context.isRetry || asked.isContinued === true ? 'late' : 'new',
-    );
+    const skipEnd = matcher.takesAll ? Infinity : this.#skipEndOf(asked, context.isRetry);
     // A node repeats a waiting poll after an election, also if its client has died silently.
     if (!context.isRetry) clients.seen(asked.clientId, asked.quotaUser);
     checkReadable(replica.state.topic(asked.topic), asked.topic);
@@ -126,10 +124,11 @@ export class ReceiveMessage {
     }
   }
 
-  /** A late poll may have waited for long, at another leader or in other broker groups. */
-  #skipEndOf({ takesAll }: Matcher, poll: 'new' | 'late'): number {
-    if (takesAll) return Number.POSITIVE_INFINITY;
-    return poll === 'late' ? 0 : this.#context.replica.status().endOffset;
+  /** A repeated poll may have waited for long at another leader. */
+  #skipEndOf({ knownEnds }: ReceiveRequest, isRetry: boolean): number {
+    const own = logEndOf(this.#context.replica);
+    if (knownEnds !== undefined) return knownEndIn(own, knownEnds);
+    return isRetry ? 0 : own.endOffset;
   }
 
   /** A lite consumer names the topic itself, and must not get its messages. Its settings or next heartbeat will identify it. */

@@ -36,12 +36,23 @@ export class StoppedPolls {
     }
     const nowMs = this.#context.clock.monotonicMs();
     this.#endAtMs ??= nowMs + STOPPED.waitMsMax;
-    const { poll, views } = oldest;
-    if (nowMs >= this.#endAtMs || views.some((view) => this.#mayHaveMatch(poll, view))) {
+    if (nowMs >= this.#endAtMs || this.#isBeforeMatch(oldest)) {
       this.#endAtMs = nowMs + STOPPED.waitMsMax;
-      poll.deliver([]);
+      oldest.poll.deliver([]);
     }
     return this.#endAtMs - nowMs;
+  }
+
+  /**
+   * Whether the client should poll again. A poll that goes round the broker groups does not wait in its first round, and
+   * would be repeated for every unwanted message.
+   */
+  isWorthRepeating(stopped: StoppedPoll): boolean {
+    return stopped.poll.mayWait || this.#isBeforeMatch(stopped);
+  }
+
+  #isBeforeMatch({ poll, views }: StoppedPoll): boolean {
+    return views.some((view) => this.#mayHaveMatch(poll, view));
   }
 
   #mayHaveMatch({ matcher }: Poll, { end, hasWaiting, nextOffset, queueId }: QueueView): boolean {
