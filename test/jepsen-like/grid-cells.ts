@@ -85,6 +85,7 @@ export function cellsOf({ seed, seconds, isTogether }: GridShape): readonly Grid
   add('mix-moves', ['kill', 'partition', 'pause'], ['moves'], 3);
   // The workload cuts the link between its sites itself.
   add('mix-sites', [], ['sites'], 3);
+  add('mix-machines', [], ['machines'], 3);
   add('mix-bank', ['power-one', 'power-all', 'partition'], ['bank'], 3);
   return cells;
 }

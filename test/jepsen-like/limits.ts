@@ -29,6 +29,13 @@ export const AWAY_MS_MAX = 40_000;
 export const VOLUME_SIZE_BYTES = 640 * MIB;
 export const DISK_RESERVE_BYTES = 24 * MIB;
 
+/** Broker groups of the workload `machines`. */
+export const GROUP_COUNT_DEFAULT = 4;
+/** It cuts the power this long after its clients have begun. */
+export const MACHINE_CUT_AT_MS = 8_000;
+/** Four leaders on one machine take two moves, and a leader looks every 30 s. */
+export const SPREAD_TIMEOUT_MS = 120_000;
+
 /** Members of one run that may die for ever, each with a place for its successor. */
 export const SPARES_MAX = 3;
 

@@ -1,7 +1,8 @@
 /** Command lines of the suite's programs. */
 import { Command, InvalidArgumentError } from 'commander';
+import { GROUP_COUNT_MAX } from './harness/placement.ts';
 import { json } from './history/evidence.ts';
-import { RUN_SECONDS_DEFAULT } from './limits.ts';
+import { GROUP_COUNT_DEFAULT, RUN_SECONDS_DEFAULT } from './limits.ts';
 import { ROWS, rowNamed } from './nemesis/rows.ts';
 import {
   LONE_WORKLOADS,
@@ -19,6 +20,7 @@ export interface RunFlags {
   readonly nemesis: readonly string[];
   readonly workload: readonly WorkloadName[];
   readonly nodes: 1 | 3 | 5;
+  readonly brokerGroups: number;
   readonly seconds: number;
   readonly seed: number;
   readonly network: RunOptions['network'];
@@ -34,6 +36,7 @@ export function parseRun(argv: readonly string[]): { options: RunOptions; folder
     .option('--nemesis <rows>', `fault rows, or all: ${names()}`, parseRows, ['kill', 'partition'])
     .option('--workload <list>', WORKLOADS.join(', '), parseWorkloads, ['queue'])
     .option('--nodes <n>', '1, 3 or 5', parseNodes, 3)
+    .option('--broker-groups <n>', 'of the workload machines', parseGroupCount, GROUP_COUNT_DEFAULT)
     .option(
       '--seconds <n>',
       'of faults; healing and reading to the end come on top',
@@ -54,7 +57,8 @@ export function parseRun(argv: readonly string[]): { options: RunOptions; folder
   const { nemesis: rows, workload: workloads, nodes: nodeCount, out: folder, ...rest } = flags;
   const { seconds, seed, network, canary = null, upgradeFrom = null } = rest;
   const script = rest.script === undefined ? {} : { script: json<Script>(rest.script).schedule };
-  const common = { workloads, nodeCount, seconds, seed, network };
+  const groups = workloads.includes('machines') && { groupCount: rest.brokerGroups };
+  const common = { workloads, nodeCount, ...groups, seconds, seed, network };
   // A script takes the place of the rows.
   const drawn = rest.script === undefined ? rows : [];
   const options = { ...common, rows: drawn, canary, upgradeFrom, ...script };
@@ -88,4 +92,10 @@ function parseNodes(text: string): 1 | 3 | 5 {
   const count = Number(text);
   if (count === 1 || count === 3 || count === 5) return count;
   throw new InvalidArgumentError('1, 3 or 5');
+}
+
+function parseGroupCount(text: string): number {
+  const count = Number(text);
+  if (Number.isInteger(count) && count >= 1 && count <= GROUP_COUNT_MAX) return count;
+  throw new InvalidArgumentError(`1 to ${GROUP_COUNT_MAX}`);
 }

@@ -19,15 +19,18 @@ export const WORKLOADS = [
   'moves',
   'sites',
   'bank',
+  'machines',
 ] as const;
 /** Each of these has its own checkers or kind of cluster. */
-export const LONE_WORKLOADS: readonly string[] = ['moves', 'sites', 'bank'];
+export const LONE_WORKLOADS: readonly string[] = ['moves', 'sites', 'bank', 'machines'];
 export type WorkloadName = (typeof WORKLOADS)[number];
 
 export interface RunOptions {
   readonly rows: readonly FaultRow[];
   readonly workloads: readonly WorkloadName[];
   readonly nodeCount: 1 | 3 | 5;
+  /** Of the workload `machines`. */
+  readonly groupCount?: number;
   readonly seconds: number;
   readonly seed: number;
   readonly network: 'auto' | 'namespaces' | 'proxies';
@@ -43,7 +46,7 @@ export interface RunPlan extends RunOptions {
   readonly nodes: readonly string[];
   /** Who may take the place of a member that is dead for ever. */
   readonly spares: readonly string[];
-  /** The nodes of a second broker group, which the workload `moves` starts. Access control is then enforced. */
+  /** The nodes of further broker groups, which the workloads `moves` and `machines` start. Access control is then enforced. */
   readonly laterNodes?: readonly string[];
   /** The nodes and spares beyond the link of the workload `sites`. Access control is then enforced. */
   readonly farNodes?: readonly string[];

@@ -8,11 +8,13 @@ import { fileURLToPath } from 'node:url';
 import { VERSION } from '../../src/node/process/version.ts';
 import { Cluster } from './harness/cluster.ts';
 import { lookAtMachine, type Machine } from './harness/machine.ts';
+import { laterNodesOf } from './harness/placement.ts';
 import { Slot } from './harness/slot.ts';
 import { EVIDENCE_FILES, type ReplicaLog, type RunSummary } from './history/evidence.ts';
 import { Recorder } from './history/recorder.ts';
 import {
   DRAIN_TIMEOUT_MS,
+  GROUP_COUNT_DEFAULT,
   HEAL_TIMEOUT_MS,
   PLANTED_TIMEOUT_MS,
   RECOVERY_MS_MAX,
@@ -39,7 +41,10 @@ export function planOf(options: RunOptions): RunPlan {
   const deaths = schedule.filter(({ step }) => step.kind === 'replaceMember').length;
   const spareCount = Math.min(deaths, SPARES_MAX);
   const spares = Array.from({ length: spareCount }, (_, i) => `m${i + 1}`);
-  const later = options.workloads.includes('moves') && { laterNodes: ['b1', 'b2', 'b3'] };
+  const { groupCount = GROUP_COUNT_DEFAULT, workloads } = options;
+  const later = workloads.includes('moves')
+    ? { laterNodes: laterNodesOf(2, 3) }
+    : workloads.includes('machines') && { laterNodes: laterNodesOf(groupCount, nodes.length) };
   // The last voters, short of a majority, and a standby.
   const farNodes = [...nodes.slice((nodes.length + 1) / 2), STANDBY];
   const sites = options.workloads.includes('sites') && { farNodes, spares: [STANDBY, ...spares] };

@@ -14,7 +14,7 @@
  * sends and consumes until it is told to stop, and consumes until its input ends. `order` does so with
  * message groups: each body is a group and a number, and what ends in 17 fails at the first attempt. Java's lanes then
  * pause for SEND_PAUSE_MS after each message; its classic client selects the queue by the group, and fails nothing.
- * The classic Java client also pauses in `load`.
+ * Both Java clients also pause in `load`.
  * `transactions` does what lines of its input say, such as `half COMMIT body`, `commit body` and `rollback body`, and
  * writes `ready`, `done COMMAND BODY` and `checked BODY`. When it is asked how a transaction ended, it answers what its
  * message has as tag.

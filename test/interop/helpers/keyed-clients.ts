@@ -9,7 +9,8 @@ import { OrderBook } from './order-book.ts';
 import type { Owner } from './owner.ts';
 
 export const KEYED_TOPICS = { grpc: 'keyed-grpc', classic: 'keyed-classic' } as const;
-/** Matches the names of both topics and their consumer groups. */
+export const PLAIN_TOPICS = { grpc: 'keyed-plain-grpc', classic: 'keyed-plain-classic' } as const;
+/** Matches the names of these topics and their consumer groups. */
 export const KEYED_NAMES = 'keyed-*';
 /** One in 100 messages fails for the simple consumer, which stops its key for 10 s. Faster sends would outrun it. */
 const SEND_PAUSE_MS = 250;
@@ -17,6 +18,7 @@ const MESSAGES_PER_STAGE = 100;
 /** A killed node's deliveries come back after their invisible time, and a classic client asks for routes every 30 s. */
 export const KEYED_CATCH_UP_MS = 120_000;
 
+type Addresses = Readonly<Record<keyof KeyedPrograms, readonly string[]>>;
 export type KeyedPrograms = Readonly<Record<keyof typeof KEYED_TOPICS, ForeignProgram>>;
 
 export interface KeyedClient {
@@ -35,27 +37,48 @@ export async function keyedPrograms(): Promise<KeyedPrograms | string> {
 export async function startKeyedClients(
   owner: Owner,
   programs: KeyedPrograms,
-  addresses: Readonly<Record<keyof KeyedPrograms, readonly string[]>>,
+  addresses: Addresses,
   pausesMs = { grpc: SEND_PAUSE_MS, classic: SEND_PAUSE_MS },
 ): Promise<readonly KeyedClient[]> {
   const started: KeyedClient[] = [];
   for (const protocol of ['grpc', 'classic'] as const) {
-    const [program, topic] = [programs[protocol], KEYED_TOPICS[protocol]];
-    const settings = {
-      ACCESS_KEY: APP.user,
-      SECRET_KEY: APP.secret,
-      SEND_PAUSE_MS: pausesMs[protocol],
-    };
-    const variables = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
-    const client = new ForeignClient(
-      owner,
-      { ...program, command: ['env', ...variables, ...program.command] },
-      { mode: 'order', endpoints: addresses[protocol].join(';'), security: 'plaintext', topic },
-    );
-    await client.until('the first message', () => client.received.length > 0);
-    started.push({ topic, client });
+    const how = { protocol, mode: 'order', pauseMs: pausesMs[protocol] } as const;
+    started.push(await startClient(owner, programs, addresses, how));
   }
   return started;
+}
+
+/** Adds a client of each protocol that sends plain messages. All four start together, and send half as fast. */
+export function startMixedClients(owner: Owner, programs: KeyedPrograms, addresses: Addresses) {
+  const all = (['grpc', 'classic'] as const).flatMap((protocol) =>
+    (['order', 'load'] as const).map((mode) => ({ protocol, mode, pauseMs: 2 * SEND_PAUSE_MS })),
+  );
+  return Promise.all(all.map((how) => startClient(owner, programs, addresses, how)));
+}
+
+async function startClient(
+  owner: Owner,
+  programs: KeyedPrograms,
+  addresses: Addresses,
+  {
+    protocol,
+    mode,
+    pauseMs,
+  }: { protocol: keyof KeyedPrograms; mode: 'order' | 'load'; pauseMs: number },
+): Promise<KeyedClient> {
+  const [program, topic] = [
+    programs[protocol],
+    (mode === 'order' ? KEYED_TOPICS : PLAIN_TOPICS)[protocol],
+  ];
+  const settings = { ACCESS_KEY: APP.user, SECRET_KEY: APP.secret, SEND_PAUSE_MS: pauseMs };
+  const variables = Object.entries(settings).map(([name, value]) => `${name}=${value}`);
+  const client = new ForeignClient(
+    owner,
+    { ...program, command: ['env', ...variables, ...program.command] },
+    { mode, endpoints: addresses[protocol].join(';'), security: 'plaintext', topic },
+  );
+  await client.until('the first message', () => client.received.length > 0);
+  return { topic, client };
 }
 
 /** Each of its consumer groups has been given every acknowledged message. */

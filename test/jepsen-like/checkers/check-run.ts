@@ -1,9 +1,12 @@
 /** All checkers over the evidence of one run. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { GROUP_ID } from '../harness/broker-node.ts';
+import { groupOf, groupsOf } from '../harness/placement.ts';
 import { EVIDENCE_FILES, type Evidence, readEvidence } from '../history/evidence.ts';
 import { checkBank } from './bank.ts';
 import { checkDisks } from './disks.ts';
+import { checkMachines } from './machines.ts';
 import { checkMessageGroups } from './message-groups.ts';
 import { checkMessages } from './messages.ts';
 import { checkMoves } from './moves.ts';
@@ -35,12 +38,16 @@ export function verdictsOn(evidence: Evidence): readonly Verdict[] {
     return [checkSites(evidence), checkDisks(survivors), checkNodes(evidence)];
   }
   if (laterNodes === undefined) return Object.values(CHECKERS).map((check) => check(evidence));
-  const first = partOf(evidence, (node) => !laterNodes.includes(node));
-  const later = { ...partOf(evidence, (node) => laterNodes.includes(node)), faults: [] };
-  const ofLater = [checkDisks(later), checkNodes(later)].map((verdict) => {
-    return { ...verdict, checker: `${verdict.checker} of the second group` };
+  const isOfMachines = workloads.includes('machines');
+  const ofGroups = [...groupsOf(evidence.plan).keys()].flatMap((name) => {
+    const part = partOf(evidence, (node) => groupOf(evidence.plan, node) === name);
+    if (name === GROUP_ID) return [checkDisks(part), checkNodes(part)];
+    const later = { ...part, faults: [] };
+    return [checkDisks(later), checkNodes(later)].map((verdict) => {
+      return { ...verdict, checker: `${verdict.checker} of ${name}` };
+    });
   });
-  return [checkMoves(evidence), checkDisks(first), checkNodes(first), ...ofLater];
+  return [isOfMachines ? checkMachines(evidence) : checkMoves(evidence), ...ofGroups];
 }
 
 /** Terms, entries and local offsets can be compared only within one broker group. */

@@ -3,20 +3,23 @@
  * reaches every consumer group. A key keeps its queue, and its messages are first given in the order of their numbers.
  * No two messages are given with one offset.
  */
+import { PLAIN_TOPICS } from '../../interop/helpers/keyed-clients.ts';
+import { groupOf, groupsOf } from '../harness/placement.ts';
 import type { Evidence, StoredPlace } from '../history/evidence.ts';
 import { isVerb, type OperationOf } from '../history/operation.ts';
 import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
 
 /** @param evidence of all broker groups */
 export function checkMoves(evidence: Evidence): Verdict {
-  const operations = evidence.operations.filter(({ workload }) => workload === 'moves');
+  const { operations } = evidence;
   const sends = operations.filter(isVerb('send')).filter(({ outcome }) => outcome === 'ok');
   const receives = operations.filter(isVerb('receive'));
+  const ordered = receives.filter(({ action }) => !isPlain(action.topic));
   const anomalies = [
     ...misplaced(sends, evidence),
     ...unseen(sends, receives),
-    ...outOfOrder(receives),
-    ...sharedOffsets(receives),
+    ...outOfOrder(ordered),
+    ...sharedOffsets(ordered),
   ];
   const { places, plan, faults } = evidence;
   const counts = {
@@ -28,25 +31,30 @@ export function checkMoves(evidence: Evidence): Verdict {
   return verdictOf('moves', anomalies, counts);
 }
 
+function isPlain(topic: string): boolean {
+  return Object.values<string>(PLAIN_TOPICS).includes(topic);
+}
+
 function misplaced(sends: readonly OperationOf<'send'>[], { places, plan }: Evidence): Anomaly[] {
   const copiesOf = new Map<string, StoredPlace[]>();
   for (const place of places) {
     const name = `${place.topic} ${place.id}`;
     copiesOf.set(name, [...(copiesOf.get(name) ?? []), place]);
   }
-  const isLater = ({ node }: StoredPlace) => plan.laterNodes?.includes(node) === true;
+  const groups = groupsOf(plan);
   const queueOf = new Map<string, number>();
   return sends.flatMap(({ action: { topic, producer, messages } }): Anomaly[] => {
     const name = `${topic} ${messages[0]?.id}`;
     const copies = copiesOf.get(name) ?? [];
     const [first] = copies;
     if (first === undefined) return [{ kind: 'too-few-copies', what: `${name} is on no disk` }];
-    const at = new Set(copies.map((each) => `${isLater(each)} ${each.physicalOffset}`));
+    const at = new Set(copies.map((each) => `${groupOf(plan, each.node)} ${each.physicalOffset}`));
     if (at.size > 1) return [{ kind: 'duplicate', what: `${name} is in ${at.size} places` }];
-    const nodeCount = (isLater(first) ? plan.laterNodes! : plan.nodes).length;
+    const nodeCount = groups.get(groupOf(plan, first.node))?.length ?? 0;
     if (copies.length <= nodeCount / 2) {
       return [{ kind: 'too-few-copies', what: `${name} is on ${copies.length} disks` }];
     }
+    if (isPlain(topic)) return [];
     const key = `${topic} ${producer}`;
     const queueId = queueOf.get(key) ?? first.queueId;
     queueOf.set(key, first.queueId);

@@ -8,11 +8,12 @@ import type { Recorder } from '../history/recorder.ts';
 import { HEAL_TIMEOUT_MS, POLL_INTERVAL_MS, VOLUME_SIZE_BYTES } from '../limits.ts';
 import type { StepKind } from '../nemesis/step.ts';
 import type { RunPlan } from '../plan.ts';
-import { BrokerNode, exitInTime, GROUP_ID, LATER_GROUP_ID, REGIONS } from './broker-node.ts';
+import { BrokerNode, exitInTime, GROUP_ID, REGIONS } from './broker-node.ts';
 import { fakeClockLibrary, type Machine } from './machine.ts';
 import { NamespaceNetwork } from './namespaces.ts';
 import type { Network } from './network.ts';
 import { OperatorCli } from './operator-cli.ts';
+import { groupOf, groupsOf, machineOf } from './placement.ts';
 import { olderProgram, type Program, programOf } from './program.ts';
 import { ProxyNetwork } from './proxies.ts';
 import { SiteLink } from './site-link.ts';
@@ -40,9 +41,14 @@ export class Cluster {
   readonly recorder: Recorder;
   readonly nameServers: readonly string[];
   readonly watch: StatusWatch;
-  /** A second broker group, which no step of the schedule touches. */
+  readonly plan: RunPlan;
+  /** Of further broker groups, which no step of the schedule touches. */
   readonly laterNodes: readonly BrokerNode[];
-  readonly laterWatch: StatusWatch;
+  /** The founders of each broker group. */
+  readonly groups: readonly {
+    readonly nodes: readonly BrokerNode[];
+    readonly watch: StatusWatch;
+  }[];
   /** Empty unless the run has a second site. */
   readonly farNodes: readonly string[];
   readonly siteLink: SiteLink | null;
@@ -68,6 +74,7 @@ export class Cluster {
     siteLink: SiteLink | null,
   ) {
     const { plan, machine, slot, recorder } = options;
+    this.plan = plan;
     this.machine = machine;
     this.slot = slot;
     this.recorder = recorder;
@@ -82,14 +89,14 @@ export class Cluster {
     const { farNodes, laterNodes = [] } = plan;
     this.farNodes = farNodes ?? [];
     const names = [...plan.nodes, ...plan.spares];
-    const keyPath = laterNodes.length > 0 || farNodes ? writeClusterKey(slot.folder) : null;
+    const keyPath = plan.laterNodes || farNodes ? writeClusterKey(slot.folder) : null;
+    const founders = groupsOf(plan);
     this.#everybody = [...names, ...laterNodes].map(
       (nodeId, i) =>
         new BrokerNode({
           nodeId,
-          ...(laterNodes.includes(nodeId)
-            ? { groupId: LATER_GROUP_ID, members: laterNodes }
-            : { groupId: GROUP_ID, members: plan.nodes }),
+          groupId: groupOf(plan, nodeId),
+          members: founders.get(groupOf(plan, nodeId))!, // every group has founders
           keyPath,
           region: regionOf(plan, nodeId),
           nameServers: this.nameServers,
@@ -109,7 +116,13 @@ export class Cluster {
     this.laterNodes = this.#everybody.slice(names.length);
     this.operator = new OperatorCli(network, names, this.nameServers, keyPath);
     this.watch = new StatusWatch(this.#everybody.slice(0, names.length), network, recorder);
-    this.laterWatch = new StatusWatch(this.laterNodes, network, recorder);
+    this.groups = [...founders].map(([name, ids]) => {
+      const nodes = this.#everybody.filter(({ nodeId }) => ids.includes(nodeId));
+      return {
+        nodes,
+        watch: name === GROUP_ID ? this.watch : new StatusWatch(nodes, network, recorder),
+      };
+    });
   }
 
   /** Who is a member now. */
@@ -143,7 +156,7 @@ export class Cluster {
     const names = [...plan.nodes, ...plan.spares, ...(plan.laterNodes ?? [])];
     const network =
       wanted === 'namespaces'
-        ? await NamespaceNetwork.create(slot, names)
+        ? await NamespaceNetwork.create(slot, names, (node) => machineOf(plan, node))
         : await ProxyNetwork.create(names);
     const volumes: Volume[] = [];
     for (const node of names) {
@@ -160,8 +173,7 @@ export class Cluster {
   async start(): Promise<void> {
     for (let i = 0; i < NAME_SERVER_COUNT; i++) await this.#startNameServer(i);
     await Promise.all(this.nodes.map((node) => node.start()));
-    this.watch.start();
-    this.laterWatch.start();
+    for (const { watch } of this.groups) watch.start();
     await this.untilLeader(HEAL_TIMEOUT_MS);
   }
 
@@ -204,7 +216,7 @@ export class Cluster {
 
   /** All run and have applied the same entries. */
   async untilEqual(timeoutMs: number, nodes = this.nodes): Promise<void> {
-    const watch = nodes === this.laterNodes ? this.laterWatch : this.watch;
+    const watch = this.groups.find((group) => group.nodes === nodes)?.watch ?? this.watch;
     await until('all nodes at the same applied entry', timeoutMs, async () => {
       for (const node of nodes) {
         if (node.isGivenUp) throw new Error(`${node.nodeId} ends whenever it is started`);
@@ -218,8 +230,7 @@ export class Cluster {
   }
 
   async stop(): Promise<void> {
-    this.watch.stop();
-    this.laterWatch.stop();
+    for (const { watch } of this.groups) watch.stop();
     for (const node of this.#everybody) node.retire();
     await Promise.all(this.#everybody.map((node) => node.kill('the run is over', 'SIGTERM')));
     for (const child of this.#nameServerProcesses) {

@@ -1,5 +1,5 @@
 /**
- * Each node in a network namespace of its own, all on one bridge; the clients are on the machine
+ * Each machine in a network namespace of its own, all on one bridge; the clients are on the machine
  * itself, which has the first address of the bridge. A direction is cut by dropping, at the receiver,
  * what comes from the sender's address: neither end is told, as with a dead switch.
  */
@@ -17,26 +17,35 @@ import type { Slot } from './slot.ts';
 const CLIENTS_HOST = 1;
 const FIRST_NODE_HOST = 11;
 const NAME_SERVER_HOST = 1;
+/** Between the ports of two nodes on one machine. */
+const PORT_STEP = 10;
 
 export class NamespaceNetwork implements Network {
   readonly kind = 'namespaces';
   readonly #slot: Slot;
   readonly #nodes: readonly string[];
+  readonly #machineOf: (node: string) => string;
   /** Rules in force, by direction: each is what follows `iptables -A` and `-D`. */
   readonly #rules = new Map<string, { readonly at: string; readonly rule: readonly string[] }[]>();
 
-  private constructor(slot: Slot, nodes: readonly string[]) {
+  private constructor(slot: Slot, nodes: readonly string[], machineOf: (node: string) => string) {
+    this.#machineOf = machineOf;
     this.#slot = slot;
     this.#nodes = nodes;
   }
 
-  static async create(slot: Slot, nodes: readonly string[]): Promise<NamespaceNetwork> {
-    const network = new NamespaceNetwork(slot, nodes);
+  /** @param machineOf names the first node on the same machine */
+  static async create(
+    slot: Slot,
+    nodes: readonly string[],
+    machineOf = (node: string) => node,
+  ): Promise<NamespaceNetwork> {
+    const network = new NamespaceNetwork(slot, nodes, machineOf);
     const { bridge, subnet } = slot;
     await run('ip', 'link', 'add', bridge, 'type', 'bridge');
     await run('ip', 'addr', 'add', `${subnet}.${CLIENTS_HOST}/24`, 'dev', bridge);
     await run('ip', 'link', 'set', bridge, 'up');
-    for (const node of nodes) await network.#addNode(node);
+    for (const node of new Set(nodes.map(machineOf))) await network.#addNode(node);
     return network;
   }
 
@@ -67,18 +76,24 @@ export class NamespaceNetwork implements Network {
   launcherOf(node: string): readonly string[] {
     // Not `ip netns exec`: it gives each process a private copy of all mounts, which keeps the file system
     // of another node alive when its power is cut.
-    return ['nsenter', `--net=/var/run/netns/${this.#slot.namespaceOf(node)}`];
+    return ['nsenter', `--net=/var/run/netns/${this.#slot.namespaceOf(this.#machineOf(node))}`];
   }
 
   addressesOf(node: string): NodeAddresses {
     const host = this.#hostOf(node);
+    const place = this.#nodes.filter((each) => this.#hostOf(each) === host).indexOf(node);
+    const at = (port: number) => `${host}:${port + place * PORT_STEP}`;
     const { grpc, raft, http, remoting } = PORTS;
-    return {
-      grpc: `${host}:${grpc}`,
-      raft: `${host}:${raft}`,
-      http: `${host}:${http}`,
-      remoting: `${host}:${remoting}`,
-    };
+    return { grpc: at(grpc), raft: at(raft), http: at(http), remoting: at(remoting) };
+  }
+
+  /** The machine answers nothing, not even ARP. */
+  async unplug(machine: string): Promise<void> {
+    await run('ip', 'link', 'set', this.#slot.linkOf(machine), 'down');
+  }
+
+  async plug(machine: string): Promise<void> {
+    await run('ip', 'link', 'set', this.#slot.linkOf(machine), 'up');
   }
 
   nameServerAddress(number: number): string {
@@ -159,7 +174,7 @@ export class NamespaceNetwork implements Network {
 
   #hostOf(end: End): string {
     if (end === CLIENTS) return `${this.#slot.subnet}.${CLIENTS_HOST}`;
-    return `${this.#slot.subnet}.${FIRST_NODE_HOST + this.#nodes.indexOf(end)}`;
+    return `${this.#slot.subnet}.${FIRST_NODE_HOST + this.#nodes.indexOf(this.#machineOf(end))}`;
   }
 }
 

@@ -43,7 +43,7 @@ export async function powerCut({
 }
 
 /** Records the term and vote that survived, for the checker of nodes. */
-async function restorePower({ recorder }: Cluster, node: BrokerNode): Promise<void> {
+export async function restorePower({ recorder }: Cluster, node: BrokerNode): Promise<void> {
   await node.volume.restorePower();
   const superblock = newestSuperblock(readFileSync(join(node.directory, 'superblock')));
   // Without a valid slot the node cannot start, which is an anomaly of its own.
@@ -114,7 +114,7 @@ export async function fillDisk({ cluster, step, targets, lasting }: FaultContext
   return `${step.leaveBytes} bytes left`;
 }
 
-function forgetFailures({ directory }: BrokerNode): void {
+export function forgetFailures({ directory }: BrokerNode): void {
   if (readDiskFailures(directory).length <= FAILURES_LEFT_MAX) return;
   for (const path of failurePathsOf(directory)) rmSync(path, { force: true });
 }

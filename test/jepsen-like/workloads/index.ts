@@ -3,6 +3,7 @@ import type { WorkloadName } from '../plan.ts';
 import { adminWorkload } from './admin.ts';
 import { bankWorkload } from './bank.ts';
 import { largeWorkload } from './large.ts';
+import { machinesWorkload } from './machines.ts';
 import { messageGroupsWorkload } from './message-groups.ts';
 import { movesWorkload } from './moves.ts';
 import { officialWorkload } from './official.ts';
@@ -24,7 +25,7 @@ const ALL: readonly Workload[] = [
   ...[queueWorkload, orderedWorkload, idempotentWorkload, offsetsWorkload],
   ...[largeWorkload, adminWorkload, officialWorkload, laggardWorkload, namesakesWorkload],
   ...[messageGroupsWorkload, remindersWorkload, transactionsWorkload, classicWorkload],
-  ...[movesWorkload, sitesWorkload, bankWorkload],
+  ...[movesWorkload, sitesWorkload, bankWorkload, machinesWorkload],
 ];
 
 export function workloadNamed(name: WorkloadName): Workload {

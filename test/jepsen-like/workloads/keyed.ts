@@ -9,7 +9,9 @@ import {
   KEYED_TOPICS,
   type KeyedClient,
   keyedPrograms,
+  PLAIN_TOPICS,
   startKeyedClients,
+  startMixedClients,
 } from '../../interop/helpers/keyed-clients.ts';
 import { type Cluster, until } from '../harness/cluster.ts';
 import type { Action, Outcome } from '../history/operation.ts';
@@ -17,10 +19,15 @@ import type { Recorder } from '../history/recorder.ts';
 import { DRAIN_TIMEOUT_MS, HEAL_TIMEOUT_MS } from '../limits.ts';
 import type { WorkloadContext } from './workload.ts';
 
-/** Each client has a fixed topic. @param releases gets what stops them */
+/**
+ * Each client has a fixed topic.
+ * @param releases gets what stops them
+ * @param hasPlain two more clients have a plain topic each
+ */
 export async function startKeyed(
   { cluster, grpcEndpoints }: Pick<WorkloadContext, 'cluster' | 'grpcEndpoints'>,
   releases: (() => Promise<void>)[],
+  { hasPlain = false } = {},
 ): Promise<readonly KeyedClient[]> {
   const programs = await keyedPrograms();
   if (typeof programs === 'string') throw new Error(`This workload ${programs}`);
@@ -34,10 +41,13 @@ export async function startKeyed(
   for (const topic of Object.values(KEYED_TOPICS)) {
     await succeed(cluster, 'topic', 'create', topic, '--fixed', '--queues', '8');
   }
+  for (const topic of hasPlain ? Object.values(PLAIN_TOPICS) : []) {
+    await succeed(cluster, 'topic', 'create', topic);
+  }
   const owner = { after: (release: () => Promise<void>) => void releases.push(release) };
   const addresses = { grpc: grpcEndpoints, classic: cluster.nameServers };
   try {
-    return await startKeyedClients(owner, programs, addresses);
+    return await (hasPlain ? startMixedClients : startKeyedClients)(owner, programs, addresses);
   } catch (error) {
     // The workload will not run, and a client that lives keeps this process from ending.
     for (const release of releases.splice(0)) await release();

@@ -66,8 +66,9 @@ async function keepMoving({ cluster, recorder, seed, stopping }: WorkloadContext
   }
 }
 
-async function restartLaterLeader({ laterNodes, laterWatch, recorder }: Cluster): Promise<void> {
-  const leader = laterNodes.find(({ nodeId }) => nodeId === laterWatch.leader());
+async function restartLaterLeader({ groups, recorder }: Cluster): Promise<void> {
+  const { nodes, watch } = groups[1]!; // this workload has two
+  const leader = nodes.find(({ nodeId }) => nodeId === watch.leader());
   if (leader === undefined) return;
   const line = { row: 'moves', kind: 'kill', targets: [leader.nodeId], note: '', skipped: null };
   const beginMs = recorder.nowMs();
@@ -78,6 +79,6 @@ async function restartLaterLeader({ laterNodes, laterWatch, recorder }: Cluster)
 
 async function retire(cluster: Cluster): Promise<void> {
   await succeed(cluster, 'cluster', 'retire', LATER_GROUP_ID, '--allow-duplicates', '--yes');
-  await cluster.untilEqual(HEAL_TIMEOUT_MS, cluster.laterNodes);
+  await cluster.untilEqual(HEAL_TIMEOUT_MS, cluster.groups[1]!.nodes);
   await Promise.all(cluster.laterNodes.map((node) => node.kill('retired', 'SIGTERM')));
 }

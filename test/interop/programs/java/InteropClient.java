@@ -157,6 +157,7 @@ public final class InteropClient {
           String body = topic + " " + next.getAndIncrement();
           try {
             send(producer, PROVIDER.newMessageBuilder().setTopic(topic).setTag("load"), body);
+            LockSupport.parkNanos(SEND_PAUSE_NANOS);
           } catch (ClientException | StatusRuntimeException e) {
             say("failed", body, String.valueOf(e));
             pause();
