@@ -23,6 +23,7 @@ import {
   UNFLUSHED_SIZE_BYTES_MAX,
 } from './limits.ts';
 import { isBehindLog } from './snapshot/state-rebuilder.ts';
+import { YIELD_MS } from './turns.ts';
 
 export interface ApplyLoopOptions {
   readonly log: CommitLog;
@@ -32,6 +33,8 @@ export interface ApplyLoopOptions {
   readonly onEntry: (entry: CommittedEntry, results: readonly RecordResult[]) => void;
   /** There may be work: call `runSlice` in a turn of the driver. */
   readonly onReady: () => void;
+  /** Asked after each read from disk (turns.ts). */
+  readonly mustYield?: () => boolean;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -168,7 +171,7 @@ export class ApplyLoop {
   }
 
   #startReading(): void {
-    const { log, state, onReady, onFatal } = this.#options;
+    const { log, state, mustYield, onReady, onFatal } = this.#options;
     const from = advance(state.appliedIndex, 1);
     // Committed entries are never cut, so what is read stays true.
     this.#reading = log
@@ -183,7 +186,9 @@ export class ApplyLoop {
         assert(isRead || isBehindLog(this.#options), 'a read starts where it was asked to');
         this.#fetched = isRead ? entries : [];
         this.#reading = null;
-        if (!this.#closed) onReady();
+        if (this.#closed) return;
+        if (this.#yield === null && mustYield?.()) this.#scheduleNextSlice(YIELD_MS);
+        else onReady();
       })
       .catch(onFatal);
   }

@@ -9,6 +9,8 @@
  * - The floor is higher for a new node of a group that would not survive a failure.
  * - Nothing waits while there are no live proposals, or for a peer that the majority needs.
  *
+ * The exception is a copy that waits for its machine's turn (turns.ts): each of its messages gets the longest pause.
+ *
  * Sources: LEDBAT (RFC 6817) for yielding by delay; BBR's ProbeRTT for measuring the baseline again.
  */
 import { MIB } from '../base/sizes.ts';
@@ -64,6 +66,7 @@ interface Round {
 export class CatchUpPace {
   readonly #clock: Clock;
   readonly #urgencyOf: (peer: NodeId) => Urgency;
+  readonly #mustYield: (peer: NodeId) => boolean;
   /** For each peer, the time from which it may be sent more. */
   readonly #freeAtMs = new Map<NodeId, number>();
   #round: Round;
@@ -76,7 +79,12 @@ export class CatchUpPace {
   #allowedBytesPerSecond = Number.POSITIVE_INFINITY;
   #floorBytesPerSecond: number = CATCH_UP_PACE.floorBytesPerSecond;
 
-  constructor(clock: Clock, urgencyOf: (peer: NodeId) => Urgency) {
+  constructor(
+    clock: Clock,
+    urgencyOf: (peer: NodeId) => Urgency,
+    mustYield = (_peer: NodeId) => false,
+  ) {
+    this.#mustYield = mustYield;
     this.#clock = clock;
     this.#urgencyOf = urgencyOf;
     this.#round = newRound(clock.monotonicMs());
@@ -111,6 +119,7 @@ export class CatchUpPace {
     this.#endRoundIfDue(nowMs);
     const { sentBytes } = this.#round;
     sentBytes.set(peer, (sentBytes.get(peer) ?? 0) + sizeBytes);
+    if (this.#mustYield(peer)) return CATCH_UP_PACE.pauseMsMax;
     const idleMs = this.#timed === null ? CATCH_UP_PACE.idleMs : CATCH_UP_PACE.openMsMax;
     const isIdle = this.#last === null || nowMs - this.#last.atMs > idleMs;
     const urgency = isIdle ? 'needed' : this.#urgencyOf(peer);

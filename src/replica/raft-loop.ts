@@ -39,6 +39,7 @@ import type { Proposals } from './proposals.ts';
 import type { ReplicaParts } from './replica-options.ts';
 import { SnapshotCoordinator } from './snapshot/snapshot-coordinator.ts';
 import { StateRebuilder } from './snapshot/state-rebuilder.ts';
+import { ReplicaTurns } from './turns.ts';
 
 /** An input waiting for its step. */
 interface TurnInput {
@@ -107,14 +108,15 @@ export class RaftLoop {
     this.#options = options;
     this.#core = core;
     this.building = new Building({ core, log, state, clock });
-    this.#rebuilder = this.#createRebuilder();
+    const turns = new ReplicaTurns(core, options.replica);
+    this.#rebuilder = this.#createRebuilder(turns);
     this.snapshots = this.#createSnapshotCoordinator();
     this.#persistRunner = new PersistRunner(
       log,
       (snapshot) => this.#snapshotCoordinator.baseOf(snapshot),
       (effect) => this.#onDurable(effect),
     );
-    this.#pace = new CatchUpPace(clock, (peer) => urgencyOf(core.status(), peer));
+    this.#pace = new CatchUpPace(clock, (peer) => urgencyOf(core.status(), peer), turns.copyYields);
     const logIsFree = () => this.#persistRunner.pendingCount < LOG_WRITES_PENDING_MAX;
     this.packScheduler = new PackScheduler({
       clock,
@@ -155,6 +157,7 @@ export class RaftLoop {
       onFatal,
       onEntry: events.onEntryApplied,
       onReady: () => this.#turn(),
+      mustYield: () => this.building.isOwn && turns.buildYields(),
     });
   }
 
@@ -327,7 +330,7 @@ export class RaftLoop {
     return this.snapshots;
   }
 
-  #createRebuilder(): StateRebuilder | null {
+  #createRebuilder({ pauseBuild }: ReplicaTurns): StateRebuilder | null {
     const { replica, events } = this.#options;
     const { snapshots, log, state, onEvent } = replica;
     if (snapshots === undefined) return null;
@@ -337,6 +340,7 @@ export class RaftLoop {
       state,
       home,
       files,
+      beforeRead: pauseBuild,
       beforeSwitch: () => this.#snapshotCoordinator.quiet(),
       onRebuilt: ({ appliedIndex }) => {
         onEvent({ kind: 'stateRebuilt', index: appliedIndex });

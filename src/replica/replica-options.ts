@@ -27,6 +27,7 @@ import type { SnapshotAnswers } from './snapshot/snapshot-port.ts';
 import type { SnapshotMetrics } from './snapshot/snapshot-status.ts';
 import type { SnapshotService } from './snapshot/snapshot-taker.ts';
 import type { TickDelays } from './tick-delays.ts';
+import type { MustYield } from './turns.ts';
 
 export interface ReplicaOptions {
   readonly identity: {
@@ -51,6 +52,8 @@ export interface ReplicaOptions {
   readonly snapshots?: SnapshotParts;
   /** The replica closes the client. Without one, damage is not repaired from other members. */
   readonly repairClient?: RepairClient;
+  /** Default: long work never gives way to other brokers. */
+  readonly mustYield?: MustYield;
   readonly clock: Clock;
   readonly random: RandomSource;
   /** This program's version, recorded in backups. */

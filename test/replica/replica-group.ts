@@ -15,6 +15,7 @@ import {
   type RunningReplica,
   startReplica,
 } from '../../src/replica/start-replica.ts';
+import type { MustYield } from '../../src/replica/turns.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
 import type { DerivedHome } from '../../src/store/state/derived-home.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
@@ -63,6 +64,7 @@ export interface GroupOptions {
   readonly seed?: number;
   readonly recentSizeBytes?: number;
   readonly snapshotLimits?: Partial<SnapshotLimits>;
+  readonly mustYield?: MustYield;
   /** Of a replica that applies something else than its log says. */
   readonly rulesOf?: (nodeId: NodeId) => ApplyRules;
 }
@@ -173,6 +175,7 @@ export class ReplicaGroup {
       random: new Prng(this.#options.seed ?? 1, `${nodeId}-${log.recovered.bootCount}`),
       onFatal,
       onEvent: (event) => node.events.push(event),
+      ...(this.#options.mustYield && { mustYield: this.#options.mustYield }),
       onStartProgress: (progress) => node.startProgress.push(progress),
     });
     const running = Object.assign(node, { replica, transport });

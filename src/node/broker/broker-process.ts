@@ -24,6 +24,7 @@ import { createRepairClient } from '../../replica/repair/repair-client.ts';
 import type { RunningReplica } from '../../replica/replica-options.ts';
 import { createSnapshotClient } from '../../replica/snapshot/snapshot-client.ts';
 import { startReplica } from '../../replica/start-replica.ts';
+import type { MustYield } from '../../replica/turns.ts';
 import type { CommitLog } from '../../store/log/commit-log.ts';
 import { openCommitLog } from '../../store/log/open-commit-log.ts';
 import { BOOT_ID_SIZE_BYTES } from '../../store/log/remembered-peer.ts';
@@ -53,6 +54,7 @@ import {
   logRoles,
   logSnapshotFileEvent,
 } from './logging/broker-logging.ts';
+import { joinMachine } from './machine/join-machine.ts';
 import { checkAdvertised } from './ports/advertised.ts';
 import { exposureOf, logExposure, openNodeAccess } from './security/node-access.ts';
 import { keepRequirement, openSecurity } from './security/open-security.ts';
@@ -68,6 +70,7 @@ interface Tools {
   readonly logger: Logger;
   readonly care: DiskCare;
   readonly tasks: TaskTracker;
+  readonly mustYield: MustYield;
 }
 
 /** Resolves when all listeners are open. The process then runs until a signal stops it. */
@@ -94,17 +97,18 @@ export async function runBroker(): Promise<void> {
   await requireNotSuperseded(new NodeDisk(), asked.directory);
   const clock = new NodeClock();
   const { options, tls, security, access } = await enterGroup(asked, clock, logger, signal);
-  const care = startDiskCare(options, clock, logger);
+  const share = await joinMachine(options, clock, logger);
+  const care = startDiskCare(options, share, clock, logger);
   await requireNoDivergence(new NodeDisk(), options.directory);
   const copy = new StateCopy();
   const gate = access.gate(copy);
   const { acceptor } = tls;
   const stage = new StartStage(options, { clock, logger, acceptor, access: gate, security });
   const endpoint = await stage.begin();
-  const tools = { clock, logger, care, tasks: stage.tasks };
+  const tools = { clock, logger, care, tasks: stage.tasks, mustYield: share.mustYield };
   const log = await openLog(options, tools).catch((error: unknown) => {
     if (!(error instanceof LogNeedsRepair)) throw error;
-    return repairFirst(error.repairer, { options, clock, logger, signal, access: gate, stage });
+    return repairFirst(error.repairer, { ...tools, options, signal, access: gate, stage });
   });
   stage.tasks.note(null);
   tls.keep();
@@ -223,7 +227,7 @@ async function startReplicaOf(
   log: CommitLog,
   transport: GrpcPeerTransport,
   onFatal: (error: Error) => void,
-  { clock, logger, care, tasks }: Tools,
+  { clock, logger, care, tasks, mustYield }: Tools,
 ): Promise<RunningReplica> {
   const { clusterId, groupId, nodeId, directory } = options;
   const disk = care.stateDisk;
@@ -259,6 +263,7 @@ async function startReplicaOf(
     clock,
     random: systemRandom,
     repairClient: createRepairClient(),
+    mustYield,
     version: VERSION,
     onFatal,
     onEvent: (event) => logReplicaEvent(logger, event),

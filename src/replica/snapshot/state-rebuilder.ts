@@ -25,6 +25,8 @@ export interface StateRebuilderOptions {
   readonly state: SwitchableState;
   readonly home: DerivedHome;
   readonly files: SnapshotFiles;
+  /** May pause the rebuild (turns.ts). */
+  readonly beforeRead?: () => Promise<void>;
   /** Resolves when the present state is read only through `state`. */
   readonly beforeSwitch: () => Promise<void>;
   readonly onRebuilt: (info: SnapshotInfo) => void;
@@ -146,6 +148,7 @@ export class StateRebuilder {
 
   async *#entries(from: LogIndex, to: LogIndex): AsyncGenerator<CommittedEntry> {
     for (let next = from; next <= to; ) {
+      await this.#options.beforeRead?.();
       if (this.#closed) throw new EntriesGone('A state that is being closed', next);
       this.#report({ kind: 'rebuild', unit: 'entries', done: next - from, total: to - from + 1 });
       for (const stored of await this.#read(next, to)) {

@@ -4,6 +4,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
+import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { FatalError } from '../../../base/errors.ts';
 import type { Clock } from '../../../io/clock.ts';
@@ -23,6 +24,7 @@ import { exitWith, setExitHook } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
 import type { BrokerOptions } from '../broker-options.ts';
 import { logRoomEvent } from '../logging/broker-logging.ts';
+import type { MachineShare } from '../machine/machine-share.ts';
 import { diskFailureOf, noteDiskFailure, readDiskFailures, requireTrust } from './disk-failures.ts';
 import { startDiskProbe } from './disk-probe.ts';
 
@@ -30,7 +32,12 @@ import { startDiskProbe } from './disk-probe.ts';
 const WATCHDOG_MARGIN_MS = 1_500;
 
 /** Call this before the directory is touched. @throws FatalError diskDistrusted */
-export function startDiskCare(options: BrokerOptions, clock: Clock, logger: Logger): DiskCare {
+export function startDiskCare(
+  options: BrokerOptions,
+  share: MachineShare,
+  clock: Clock,
+  logger: Logger,
+): DiskCare {
   const { directory } = options;
   const failures = readDiskFailures(directory);
   const last = failures.at(-1);
@@ -50,7 +57,13 @@ export function startDiskCare(options: BrokerOptions, clock: Clock, logger: Logg
     const problems = noteDiskFailure(directory, failure);
     return problems.length === 0 ? 'noted' : `not noted in ${problems.join(', ')}`;
   });
-  return new DiskCare(watchdog, options, clock, logger);
+  return new DiskCare(watchdog, options, { share, clock, logger });
+}
+
+interface CareTools {
+  readonly share: MachineShare;
+  readonly clock: Clock;
+  readonly logger: Logger;
 }
 
 interface DerivedDisk {
@@ -66,6 +79,11 @@ function fatalOf(error: unknown): FatalError {
   return new FatalError('diskFailed', error.message, { cause: error });
 }
 
+/** Equal for all directories of one file system, in all containers of a machine. */
+function deviceOf(directory: string): string {
+  return String(statSync(directory, { bigint: true }).dev);
+}
+
 export class DiskCare {
   /** The disk for the log. The watchdog watches its calls. */
   readonly logDisk: NodeDisk;
@@ -74,13 +92,19 @@ export class DiskCare {
   readonly #stopping = new AbortController();
   readonly #watchdog: ProcessWatchdog;
   readonly #directory: string;
+  readonly #share: MachineShare;
   readonly #clock: Clock;
   readonly #logger: Logger;
   #guard: DiskSpaceGuard | null = null;
   /** null unless `derived-dir` is set. */
   #derived: DerivedDisk | null = null;
 
-  constructor(watchdog: ProcessWatchdog, options: BrokerOptions, clock: Clock, logger: Logger) {
+  constructor(
+    watchdog: ProcessWatchdog,
+    options: BrokerOptions,
+    { share, clock, logger }: CareTools,
+  ) {
+    this.#share = share;
     this.#watchdog = watchdog;
     this.#directory = options.directory;
     this.#clock = clock;
@@ -122,6 +146,7 @@ export class DiskCare {
     const ofLog = await this.#startGuard(this.#directory, options);
     const ofDerived = this.#derived?.guard ?? ofLog;
     this.#guard = ofLog;
+    this.#share.keepsLogOn(deviceOf(this.#directory));
     return {
       diskRoom: () => scarcerRoom(ofLog.room, ofDerived.room),
       derived: { directory: this.derivedDirectory, reserveBytes: ofDerived.room.reserveBytes },
@@ -129,7 +154,10 @@ export class DiskCare {
   }
 
   #startGuard(directory: string, options: BrokerOptions): Promise<DiskSpaceGuard> {
+    const device = deviceOf(directory);
     return DiskSpaceGuard.start({
+      device,
+      otherSegmentsBytes: () => this.#share.otherSegmentsBytes(device),
       disk: new NodeDisk(),
       directory,
       clock: this.#clock,

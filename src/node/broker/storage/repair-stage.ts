@@ -4,17 +4,20 @@
  */
 
 import type { AccessGate } from '../../../broker/front/access/access-gate.ts';
+import { createGrpcAdminTransport } from '../../../broker/group/admin/admin-ports.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { createRepairClient } from '../../../replica/repair/repair-client.ts';
 import { repairLog } from '../../../replica/repair/repair-log.ts';
 import { repairService } from '../../../replica/repair/repair-service.ts';
 import { createSnapshotClient } from '../../../replica/snapshot/snapshot-client.ts';
+import type { MustYield } from '../../../replica/turns.ts';
 import type { CommitLog } from '../../../store/log/commit-log.ts';
 import type { LogRepairer } from '../../../store/log/repair/log-repairer.ts';
 import { exitWith } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
 import type { BrokerOptions } from '../broker-options.ts';
 import { logRepairEvent, logRepairServiceEvent } from '../logging/integrity-logging.ts';
+import { ServingWatch } from '../machine/serving-watch.ts';
 import { forNodes } from '../ports/peer-port.ts';
 import type { StartStage } from '../start-stage.ts';
 
@@ -25,12 +28,13 @@ export interface RepairStageOptions {
   readonly access: AccessGate;
   readonly logger: Logger;
   readonly signal: AbortSignal;
+  readonly mustYield: MustYield;
 }
 
 /** Resolves with the open log, however long that takes. */
 export async function repairFirst(
   first: LogRepairer,
-  { options, clock, stage, access, logger, signal }: RepairStageOptions,
+  { options, clock, stage, access, logger, signal, mustYield }: RepairStageOptions,
 ): Promise<CommitLog> {
   let repairer = first;
   let done = 0;
@@ -45,6 +49,7 @@ export async function repairFirst(
   server.addService(service.definition, forNodes(access, service));
   const client = createRepairClient();
   const snapshots = createSnapshotClient();
+  const serving = new ServingWatch(createGrpcAdminTransport(), clock);
   try {
     return await repairLog({
       repairer: first,
@@ -53,6 +58,7 @@ export async function repairFirst(
       snapshots,
       clock,
       signal,
+      mustYield: (peers) => mustYield('repair') && serving.isServedBy(peers),
       onEvent: (event) => {
         if (event.kind === 'repairProgress') done += event.sizeBytes;
         if (event.kind !== 'repairDone') noteProgress();
@@ -68,6 +74,7 @@ export async function repairFirst(
     snapshots.close();
     server.removeService(service.definition);
     stage.repair = null;
+    await serving.close();
   }
 }
 

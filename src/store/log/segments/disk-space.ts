@@ -30,8 +30,14 @@ const LOW_RESERVE_COUNT = 2;
 /** Hysteresis: a level is left only at this multiple of its threshold, because space is used in whole segments. */
 const LEAVE_FACTOR = 1.1;
 
-export function defaultReserveBytes(totalBytes: number, segmentSizeBytes: number): number {
-  const needBytes = RESERVE_SEGMENT_COUNT * segmentSizeBytes + KEEP_FREE_SIZE_BYTES;
+/** Brokers that share a disk have one reserve, with room for the next segments of all. */
+export function defaultReserveBytes(
+  totalBytes: number,
+  segmentSizeBytes: number,
+  otherSegmentsBytes = 0,
+): number {
+  const needBytes =
+    RESERVE_SEGMENT_COUNT * (segmentSizeBytes + otherSegmentsBytes) + KEEP_FREE_SIZE_BYTES;
   const shareBytes = Math.min(totalBytes * RESERVE_SHARE, RESERVE_SHARE_SIZE_BYTES_MAX);
   const wantedBytes = Math.min(Math.max(needBytes, shareBytes), totalBytes * RESERVE_SHARE_MAX);
   // The reserve must hold at least one more segment.
@@ -63,6 +69,10 @@ export interface DiskSpaceOptions {
   readonly directory: string;
   readonly clock: Clock;
   readonly segmentSizeBytes: number;
+  /** Names the file system in the reports. */
+  readonly device?: string;
+  /** One segment of each other broker on this file system. Default: there is none. */
+  readonly otherSegmentsBytes?: () => number;
   /** null derives the reserve from the size of the disk. */
   readonly reserveBytes: number | null;
   readonly onEvent: (event: RoomEvent) => void;
@@ -83,10 +93,12 @@ export class DiskSpaceGuard {
   /** Takes the first sample before it resolves. @throws DiskError */
   static async start(options: DiskSpaceOptions): Promise<DiskSpaceGuard> {
     const { totalBytes, freeBytes } = await options.disk.room(options.directory);
-    const reserveBytes =
-      options.reserveBytes ?? defaultReserveBytes(totalBytes, options.segmentSizeBytes);
-    const level = 'ok';
-    const guard = new DiskSpaceGuard(options, { level, totalBytes, freeBytes, reserveBytes });
+    const guard = new DiskSpaceGuard(options, {
+      level: 'ok',
+      totalBytes,
+      freeBytes,
+      reserveBytes: 0,
+    });
     guard.#take(totalBytes, freeBytes);
     guard.#pollLater();
     return guard;
@@ -123,9 +135,12 @@ export class DiskSpaceGuard {
   }
 
   #take(totalBytes: number, freeBytes: number): void {
-    const { level: from, reserveBytes } = this.#room;
+    const { device, otherSegmentsBytes, reserveBytes: given, segmentSizeBytes } = this.#options;
+    const reserveBytes =
+      given ?? defaultReserveBytes(totalBytes, segmentSizeBytes, otherSegmentsBytes?.());
+    const from = this.#room.level;
     const level = nextLevel(from, freeBytes, reserveBytes);
-    this.#room = { level, totalBytes, freeBytes, reserveBytes };
+    this.#room = { level, totalBytes, freeBytes, reserveBytes, ...(device && { device }) };
     if (level !== from) this.#options.onEvent({ kind: 'roomChanged', from, room: this.#room });
   }
 }
