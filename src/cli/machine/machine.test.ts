@@ -81,6 +81,15 @@ for (const [what, spoil, findings] of [
   });
 }
 
+test('the check shows the broker groups that answer, and names a silent one', async () => {
+  const cluster = new SharedMachines(2);
+  for (const { nodeId } of cluster.of('broker-b')) cluster.dead.add(nodeId);
+  const { exit, text, said } = await cluster.run('check', '--timeout', '2s');
+  equal(exit, CLI_EXIT.unknown);
+  match(text, /^CHECKS [1-9]\d*\//m);
+  match(said, /^(.* \.\.\.\n)*error: .*: incomplete, without broker group broker-b\n/);
+});
+
 test('two voters of a lone broker group on one machine are a finding', async () => {
   const cluster = new SharedMachines(1, [FIRST, FIRST, THIRD]);
   match(

@@ -108,7 +108,7 @@ test('commands reach the named group only, and show what remains', { timeout: 17
       ['message find b1', /^$/],
       ['transaction list', /^$/],
       ['message peek orders', /orders/],
-      ['check', /^== broker-a\n/],
+      ['check', /^CHECKS [1-9]\d*\//m],
       ['dlq show failing b1', /^$/],
     ] as const) {
       const { stdout, stderr } = await run(`${line} --timeout 2s`, 6);

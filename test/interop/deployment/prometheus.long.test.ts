@@ -55,7 +55,7 @@ pageTests(import.meta.url)(
       ['n1', 'n2', 'n3'],
     );
     for (const [host, alert] of [
-      ['10.0.0.3', 'NoNodeToSpare'],
+      ['10.0.0.3', 'MachineDown'],
       ['10.0.0.2', 'NoLeader'],
       ['10.0.0.1', 'GroupDown'],
     ]) {
