@@ -25,6 +25,7 @@ import type { LogStart } from './meta-row.ts';
 import type { AccessView } from './tables/access/access-table.ts';
 import type { AdminView } from './tables/admin/admin-view.ts';
 import type { Checkpoint } from './tables/checkpoints/checkpoint-table.ts';
+import type { ProgressKey } from './tables/consumers/progress-key.ts';
 import type { InFlightMessages } from './tables/consumers/queue-order.ts';
 import { groupsOfTopic } from './tables/consumers/topic-groups.ts';
 import type { Columns, RowForm } from './tables/define-table.ts';
@@ -35,6 +36,7 @@ import type { Tables } from './tables/tables.ts';
 import type {
   GroupConfig,
   GroupUse,
+  HeldMessage,
   MessagePlace,
   QueueOfGroup,
   QueueProgress,
@@ -257,10 +259,15 @@ export abstract class StateReader {
   queuesDue(atMs: number): readonly QueueOfGroup[] {
     return this.tables.consumerOffsets
       .queuesDue(atMs)
-      .flatMap(({ group, topicNumber, queueId }) => {
-        const topic = this.tables.topics.byNumber(topicNumber)?.config.topic;
-        return topic === undefined ? [] : [{ group, topic, queueId }];
-      });
+      .flatMap((key) => namedQueue(this.tables, key) ?? []);
+  }
+
+  /** The client's deliveries in all queues. */
+  deliveriesTo(clientId: string): readonly HeldMessage[] {
+    return this.tables.consumerOffsets.deliveriesTo(clientId).flatMap((each) => {
+      const queue = namedQueue(this.tables, each);
+      return queue === null ? [] : [{ ...queue, inFlight: each.inFlight }];
+    });
   }
 
   /** Topics that the consumer group has received from. */
@@ -310,4 +317,13 @@ export abstract class StateReader {
   topicNumber(topic: string): number {
     return this.tables.topics.get(topic)?.number ?? 0;
   }
+}
+
+/** null: the topic is deleted. */
+function namedQueue(
+  tables: Tables,
+  { group, queueId, topicNumber }: ProgressKey,
+): QueueOfGroup | null {
+  const topic = tables.topics.byNumber(topicNumber)?.config.topic;
+  return topic === undefined ? null : { group, topic, queueId };
 }

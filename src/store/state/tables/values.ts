@@ -113,6 +113,10 @@ export interface QueueOfGroup {
   readonly queueId: number;
 }
 
+export interface HeldMessage extends QueueOfGroup {
+  readonly inFlight: InFlight;
+}
+
 export interface MessagePlace {
   readonly queueId: number;
   readonly queueOffset: QueueOffset;

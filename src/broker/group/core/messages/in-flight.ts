@@ -3,7 +3,7 @@
 import { QueueOffset } from '../../../../base/units.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
 import type { DerivedState, InFlight, TopicConfig } from '../../../../store/state/derived-state.ts';
-import type { QueueOfGroup } from '../../../../store/state/tables/values.ts';
+import type { HeldMessage } from '../../../../store/state/tables/values.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { liteHomeOf } from '../../../common/names.ts';
 import {
@@ -64,20 +64,6 @@ export function* allInFlight(
     const { deliveries } = state.inFlightOf(group, topic, queueId);
     for (const inFlight of deliveries) yield { queueId, inFlight };
   }
-}
-
-export interface HeldMessage extends QueueOfGroup {
-  readonly inFlight: InFlight;
-}
-
-/** Reads every delivery of the broker group, so it is for rare events. */
-export function deliveriesTo(state: DerivedState, clientId: string): readonly HeldMessage[] {
-  const found: HeldMessage[] = [];
-  for (const queue of state.queuesDue(Number.MAX_SAFE_INTEGER)) {
-    for (const inFlight of state.inFlightOf(queue.group, queue.topic, queue.queueId).deliveries)
-      if (inFlight.clientId === clientId) found.push({ ...queue, inFlight });
-  }
-  return found;
 }
 
 export function deliveryNameOf({ group, inFlight, queueId, topic }: HeldMessage): DeliveryName {

@@ -27,7 +27,6 @@ import { messageKey } from '../../core/leader/message-locks.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
 import {
   type DeliveryName,
-  deliveriesTo,
   deliveryNameOf,
   deliveryOf,
   handleFor,
@@ -103,7 +102,7 @@ export class InvisibilityRenewer implements LeaderTask {
   release(clientId: string): void {
     const { state, time } = this.#context;
     const untilMs = time.nowMs() + AUTO_RENEW.releaseDelayMs;
-    const left = deliveriesTo(state, clientId);
+    const left = state.deliveriesTo(clientId);
     this.#suspects.noteGone(left.map(({ inFlight }) => inFlight));
     this.#shorten(
       left

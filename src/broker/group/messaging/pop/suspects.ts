@@ -34,7 +34,7 @@ import {
   termOf,
 } from '../../../common/receipt-handle.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { type DeliveryName, deliveriesTo } from '../../core/messages/in-flight.ts';
+import type { DeliveryName } from '../../core/messages/in-flight.ts';
 import type { ExpiredDelivery } from '../dead-letters/dead-letter-mover.ts';
 
 /** What follows an expired delivery. */
@@ -139,7 +139,7 @@ export class Suspects {
     if (this.#isOutlived({ ...doubt, invisibleUntilMs }, nowMs)) return false;
     return !this.#isOnlyRemainder(
       { ...doubt, queueOffset: latest.queueOffset },
-      () => 1 + deliveriesTo(this.#context.state, clientId).length,
+      () => 1 + this.#context.state.deliveriesTo(clientId).length,
     );
   }
 
@@ -170,7 +170,7 @@ export class Suspects {
     }
     const isAlone =
       this.#alone.get(firstIdOf(deliveryKeyOf(expired))) === true ||
-      (!isOrphan && this.#isOnlyRemainder(expired, () => deliveriesTo(state, clientId).length));
+      (!isOrphan && this.#isOnlyRemainder(expired, () => state.deliveriesTo(clientId).length));
     if (mayLive && !isAlone) return null;
     return {
       ...cleared,

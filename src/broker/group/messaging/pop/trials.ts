@@ -12,7 +12,7 @@ import { LruCache } from '../../../../base/lru-cache.ts';
 import { CLIENTS_MAX, SUSPECTS } from '../../../common/limits/consume.ts';
 import { firstIdOf } from '../../../common/receipt-handle.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { type DeliveryName, deliveriesTo, deliveryNameOf } from '../../core/messages/in-flight.ts';
+import { type DeliveryName, deliveryNameOf } from '../../core/messages/in-flight.ts';
 import type { Suspects } from './suspects.ts';
 
 export type Admission = 'usual' | 'suspect' | 'nothing';
@@ -169,7 +169,8 @@ export class Trials {
   #workOf(clientId: string): readonly DeliveryName[] {
     const { state, time } = this.#context;
     const nowMs = time.nowMs();
-    return deliveriesTo(state, clientId)
+    return state
+      .deliveriesTo(clientId)
       .filter(({ inFlight }) => inFlight.invisibleUntilMs > nowMs)
       .filter(({ inFlight }) => !this.#suspects.isLeftForRetry(inFlight))
       .sort((a, b) => a.inFlight.invisibleUntilMs - b.inFlight.invisibleUntilMs)

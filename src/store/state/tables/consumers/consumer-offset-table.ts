@@ -20,6 +20,7 @@ import type { AdvancedQueue, QueueRange } from '../messages/consume-queues.ts';
 import type { MessageOrder } from '../messages/message-order.ts';
 import { RowTable } from '../row-table.ts';
 import type { InFlight, QueueProgress } from '../values.ts';
+import type { QueueDelivery } from './client-rows.ts';
 import {
   deliveredBy,
   type GivenAgain,
@@ -141,6 +142,10 @@ export class ConsumerOffsetTable {
       this.#due.set(suffix, dueMs);
       return dueMs === null || dueMs > atMs ? [] : [keyOf(suffix)];
     });
+  }
+
+  deliveriesTo(clientId: string): readonly QueueDelivery[] {
+    return this.#inFlight.byClient.deliveriesTo(clientId);
   }
 
   /** Numbers of the topics that the group has received from, also of deleted ones not yet purged. */
@@ -417,8 +422,10 @@ export class ConsumerOffsetTable {
     const topicNumber = progressKey.slice(TABLE.progress.length, groupAt);
     this.#overlay.delete(progressKey);
     this.#overlay.delete(TABLE.subscription + group + topicNumber);
-    this.#due.set(progressKey.slice(TABLE.progress.length), null);
-    this.#open.delete(progressKey.slice(TABLE.progress.length));
+    const suffix = progressKey.slice(TABLE.progress.length);
+    this.#due.set(suffix, null);
+    this.#inFlight.byClient.onPurge(suffix);
+    this.#open.delete(suffix);
   }
 
   #minOf(key: ProgressKey, queueMin: QueueOffset): QueueOffset {

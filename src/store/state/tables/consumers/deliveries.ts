@@ -99,6 +99,10 @@ function memberOf({ shared }: Run, queueOffset: QueueOffset): InFlight {
   return shared.queueOffset === queueOffset ? shared : { ...shared, queueOffset };
 }
 
+export function membersOf(run: Run): readonly InFlight[] {
+  return run.offsets.map((queueOffset) => memberOf(run, queueOffset));
+}
+
 /** A search bound, with only the fields that are compared. */
 function boundAt(queueOffset: number, invisibleUntilMs = 0): Run {
   return { shared: { invisibleUntilMs }, offsets: [queueOffset] } as Run;

@@ -4,12 +4,25 @@
  */
 import { readU64, viewOf } from '../../../../base/bytes.ts';
 import { QueueOffset } from '../../../../base/units.ts';
+import { TABLE, u64Key } from '../../kv/key-codec.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import type { Doubt, InFlight } from '../values.ts';
 import { lastOf, type Run } from './deliveries.ts';
 
 const FIXED_SIZE_BYTES = 4 + 8 + 1 + 8 + 1;
 const MARK = { suspended: 1, suspect: 2, doubts: 4 } as const;
+
+/** Size of the queue offset that ends a key. */
+export const QUEUE_OFFSET_SIZE_BYTES = 8;
+
+/** @param suffix see progress-key.ts */
+export function inFlightKeyOf(suffix: string, queueOffset: QueueOffset): string {
+  return TABLE.inFlight + suffix + u64Key(queueOffset);
+}
+
+export function suffixIn(key: string): string {
+  return key.slice(TABLE.inFlight.length, key.length - QUEUE_OFFSET_SIZE_BYTES);
+}
 
 export function encodeInFlight(rows: RowWriter, run: Run): Uint8Array {
   const { offsets, shared: delivery } = run;

@@ -14,7 +14,8 @@ import { QueueFloors } from './queue-floors.ts';
 const KEY = { group: 'g', topicNumber: 1, queueId: 0 };
 const NAMES = { group: 'g', topic: 't', queueId: 0 };
 const RANGE = { min: QueueOffset(0), next: QueueOffset(10_000) };
-const CLIENT = { clientId: 'c', attemptId: 'a', autoRenew: false, relay: '', atMs: 1 };
+const CLIENT_IDS = ['c', 'd'];
+const CLIENT = { attemptId: 'a', autoRenew: false, relay: '', atMs: 1 };
 
 const aStep = fc.record({
   kind: fc.constantFrom('deliver', 'again', 'acknowledge', 'change', 'reset', 'drop'),
@@ -34,7 +35,7 @@ function queueAt(featureLevel: number) {
       onRewind: () => {},
     });
   const rowCount = () => [...overlay.range(TABLE.inFlight, prefixEnd(TABLE.inFlight))].length;
-  return { table: open(), open, rowCount };
+  return { table: open(), open, overlay, rowCount };
 }
 
 /** @param step its numbers are the gaps between new deliveries, or else choose among those in flight */
@@ -49,7 +50,13 @@ function take(table: ConsumerOffsetTable, { id, kind, numbers }: Step): unknown 
     const fresh = numbers.map((_, at) => ({ attempt: 1, queueOffset: QueueOffset(offsetAt(at)) }));
     const deliveries = (kind === 'again' ? again : fresh).map((each) => ({ ...each, deliveryId }));
     const queue = { queueId: 0, nextOffset, deliveries, passedCount: 0, waiting: [] };
-    const command = { ...NAMES, ...CLIENT, invisibleUntilMs, queues: [queue] };
+    const command = {
+      ...NAMES,
+      ...CLIENT,
+      clientId: CLIENT_IDS[id % 2]!,
+      invisibleUntilMs,
+      queues: [queue],
+    };
     return table.deliver(KEY, { kind: 'deliver', ...command }, queue, RANGE);
   }
   if (kind === 'reset') return table.reset(KEY, first.queueOffset, RANGE);
@@ -62,6 +69,13 @@ function take(table: ConsumerOffsetTable, { id, kind, numbers }: Step): unknown 
 
 function observed(table: ConsumerOffsetTable): unknown {
   const { deliveries } = table.inFlight(KEY, RANGE.min);
+  for (const clientId of CLIENT_IDS) {
+    const found = table.deliveriesTo(clientId).map(({ inFlight }) => inFlight);
+    deepEqual(
+      found.sort((a, b) => a.queueOffset - b.queueOffset),
+      [...deliveries].filter((each) => each.clientId === clientId),
+    );
+  }
   return {
     progress: table.progress(KEY, RANGE.min),
     count: table.inFlightCountOf(KEY.topicNumber),
@@ -92,5 +106,18 @@ test('deliveries that share a row behave like single ones, also after a restart'
         deepEqual([observed(shared.table), observed(shared.open())], [want, want]);
       }
     }),
+  );
+});
+
+test("finding a client's deliveries reads no row of another client", (t) => {
+  const { overlay, table } = queueAt(5);
+  deepEqual(table.deliveriesTo('c'), []);
+  for (let count = 0; count < 100; count++) take(table, { kind: 'deliver', numbers: [1], id: 1 });
+  take(table, { kind: 'deliver', numbers: [1, 1], id: 0 });
+  const reads = [t.mock.method(overlay, 'get'), t.mock.method(overlay, 'range')];
+  equal(table.deliveriesTo('c').length, 2);
+  deepEqual(
+    reads.map(({ mock }) => mock.callCount()),
+    [1, 0],
   );
 });

@@ -1,19 +1,18 @@
 /** Begins and ends deliveries: in their rows, in a queue's state, and in the indexes over all queues. */
 import type { QueueOffset } from '../../../../base/units.ts';
-import { prefixEnd, TABLE, u64Key } from '../../kv/key-codec.ts';
+import { prefixEnd, TABLE } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
 import type { DueOrder } from '../due-order.ts';
 import type { InFlight } from '../values.ts';
+import { ClientRows } from './client-rows.ts';
 import { lastOf, type Run } from './deliveries.ts';
-import { encodeInFlight, outlineOf } from './in-flight-row.ts';
+import { encodeInFlight, inFlightKeyOf, outlineOf, suffixIn } from './in-flight-row.ts';
 import type { OpenQueues } from './open-queues.ts';
 import type { State } from './progress-state.ts';
 
-/** Size of the queue offset that ends a key. */
-const QUEUE_OFFSET_SIZE_BYTES = 8;
-
 export class InFlightTable {
+  readonly byClient: ClientRows;
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
   readonly #due: DueOrder;
@@ -24,8 +23,9 @@ export class InFlightTable {
     this.#rows = rows;
     this.#due = due;
     this.#open = open;
+    this.byClient = new ClientRows(overlay, open);
     for (const { key, value } of overlay.range(TABLE.inFlight, prefixEnd(TABLE.inFlight))) {
-      const suffix = key.slice(TABLE.inFlight.length, key.length - QUEUE_OFFSET_SIZE_BYTES);
+      const suffix = suffixIn(key);
       const { count, dueMs } = outlineOf(value);
       due.expect(suffix, dueMs);
       open.add(suffix);
@@ -55,7 +55,7 @@ export class InFlightTable {
   end(state: State, offsets: readonly QueueOffset[]): void {
     const run = state.inFlight.runAt(offsets[0]!)!; // there is at least one, and it is in flight
     const last = lastOf(run);
-    if (offsets.includes(last)) this.#overlay.delete(keyOf(state, last));
+    if (offsets.includes(last)) this.#overlay.delete(inFlightKeyOf(state.suffix, last));
     this.#remove(state, run, offsets);
     for (const queueOffset of offsets) state.order.end(queueOffset);
     state.published = null;
@@ -68,14 +68,13 @@ export class InFlightTable {
 
   #remove(state: State, run: Run, offsets: readonly QueueOffset[]): void {
     this.#open.countDeliveries(state.suffix, -offsets.length);
+    this.byClient.delete(state.suffix, run);
     if (state.inFlight.remove(run, offsets)) this.#write(state, run);
   }
 
   #write(state: State, run: Run): void {
-    this.#overlay.put(keyOf(state, lastOf(run)), encodeInFlight(this.#rows, run));
+    const key = inFlightKeyOf(state.suffix, lastOf(run));
+    this.#overlay.put(key, encodeInFlight(this.#rows, run));
+    this.byClient.add(key, run.shared.clientId);
   }
-}
-
-function keyOf({ suffix }: State, queueOffset: QueueOffset): string {
-  return TABLE.inFlight + suffix + u64Key(queueOffset);
 }
