@@ -200,7 +200,7 @@ async function scenario(owner: Owner): Promise<void> {
   operator.edit();
   match(
     await run('mq-raft cluster apply cluster.yaml', 4),
-    /line 11: n4 would replace n3 in broker-a, which needs --prune/,
+    /line 10: n4 would replace n3 in broker-a, which needs --prune/,
   );
   await operator.applyNext(1);
 

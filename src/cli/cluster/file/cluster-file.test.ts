@@ -378,6 +378,10 @@ test('a plan says whose loss is survived, and which machine is too small for the
     [4, 5].map((count) => notesOf(read(counted(count)), sized, true).warnings),
     [[], ['machine h1 is too small: its 5 brokers need 5 cores, and it has 4']],
   );
+  sizes.set('h2', { coreCount: 4, memoryBytes: 2 ** 36 });
+  deepEqual(notesOf(read(counted(5)), sized, true).warnings, [
+    'each of h1, h2 is too small: its 5 brokers need 5 cores, and it has 4',
+  ]);
 });
 
 test('a shared name serves one set of machines, and an export finds it', () => {

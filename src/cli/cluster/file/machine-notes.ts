@@ -41,11 +41,15 @@ export function notesOf(file: ClusterFile, seen: Survey, hasUnits: boolean): Not
 /** A machine's size is known once one of its brokers runs. */
 function warningsOf({ groups }: ClusterFile, seen: Survey): readonly string[] {
   const machines = groups.flatMap(({ nodes }) => nodes.map((node) => machineOf(node.raftAddress)));
-  const shortages = [...new Map(seen.groups.flatMap(({ sizes }) => [...sizes]))].flatMap(
-    ([machine, size]) => {
-      const text = shortageText(size, machines.filter((each) => each === machine).length);
-      return text === null ? [] : `machine ${machine} is too small: ${text}`;
-    },
+  const machinesByShortage = new Map<string, string[]>();
+  for (const [machine, size] of new Map(seen.groups.flatMap(({ sizes }) => [...sizes]))) {
+    const text = shortageText(size, machines.filter((each) => each === machine).length);
+    if (text !== null)
+      machinesByShortage.set(text, [...(machinesByShortage.get(text) ?? []), machine]);
+  }
+  const shortages = [...machinesByShortage].map(
+    ([text, names]) =>
+      `${names.length > 1 ? 'each of' : 'machine'} ${names.sort().join(', ')} is too small: ${text}`,
   );
   const unshared = groups.flatMap(({ name, sharedName }) => {
     const nodes = seen.groups.find((group) => group.name === name)?.registered ?? [];

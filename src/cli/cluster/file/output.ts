@@ -96,7 +96,7 @@ function noteLines({ warnings, stopLines }: Notes): readonly string[] {
 
 export function foundedText({ cluster, groups }: ClusterFile, founding: Founding): string {
   if (!founding.isNew)
-    return `To use ${founding.groups.join(', ')} for existing topics, run \`mq-raft topic create TOPIC\` again for each spread one, and \`mq-raft cluster rebalance\` for the fixed ones.`;
+    return `To use ${founding.groups.join(', ')} for existing topics, run \`mq-raft topic create TOPIC\` again for each. Ten minutes later, \`mq-raft cluster rebalance\` moves busy queues of fixed topics.`;
   const address = groups[0]?.nodes[0]?.raftAddress ?? '';
   const page = `https://${hostPartOf(address)}:${portsOfSlot(slotOf(address)).http}`;
   return `Save the secret of admin: it is shown once, and signs you in at ${page}\nFor further commands, run: mq-raft context use ${cluster}`;

@@ -212,19 +212,14 @@ export class StepRunner {
 }
 
 function waitsOf(drift: Drift, { silent }: Survey, founding: Founding): readonly string[] {
-  const groups = drift.absent.map(({ name }) => {
-    const error = silent.get(name);
-    const code = error !== undefined && 'code' in error ? error.code : 'timeout';
-    // A new broker group refuses every user until it has copied them.
-    if (
-      founding.groups.includes(name) &&
-      !founding.isNew &&
-      (code === 'forbidden' || code === 'unauthenticated')
-    )
-      return `all nodes of broker group ${name} to start, and copy the cluster's users`;
-    // The message of a timeout counts attempts, so it would be new every time.
-    return `broker group ${name} to serve${code === 'timeout' ? '' : ` (${error?.message})`}`;
-  });
+  const namesByWait = new Map<string, string[]>();
+  for (const { name } of drift.absent) {
+    const wait = groupWaitOf(silent.get(name), founding.groups.includes(name) && !founding.isNew);
+    namesByWait.set(wait, [...(namesByWait.get(wait) ?? []), name]);
+  }
+  const groups = [...namesByWait].map(
+    ([wait, names]) => `broker group${names.length > 1 ? 's' : ''} ${names.join(', ')} ${wait}`,
+  );
   const nodeIds = drift.joining.map(({ node }) => node.nodeId).join(', ');
   const first = [
     ...groups,
@@ -236,4 +231,14 @@ function waitsOf(drift: Drift, { silent }: Survey, founding: Founding): readonly
   return first.length > 0 || step === undefined
     ? first
     : [step.awaits ?? `\`${commandOf(step)}\` to complete`];
+}
+
+/** @param isAdded the broker group is new in a cluster that runs */
+function groupWaitOf(error: Error | undefined, isAdded: boolean): string {
+  const code = error !== undefined && 'code' in error ? error.code : 'timeout';
+  // A new broker group refuses every user until it has copied them.
+  if (isAdded && (code === 'forbidden' || code === 'unauthenticated'))
+    return "to start all nodes, and copy the cluster's users";
+  // The message of a timeout counts attempts, so it would be new every time.
+  return `to serve${code === 'timeout' ? '' : ` (${error?.message})`}`;
 }
