@@ -22,7 +22,7 @@ const BROKERS = 'mq-raft-brokers.target';
 const ARCHIVE = 'servers/10.0.0.9/var-lib/mq-raft/archive';
 const EXPORT = `mq-raft archive export ${ARCHIVE} orders --key-file payments/archive.key`;
 
-const CONSUME = 'mq-raft consume orders --group all --until-empty -o json';
+const CONSUME = 'mq-raft consume orders --group all -o json';
 
 const hostOf = (machine: number): string => `10.0.0.${machine}`;
 
@@ -155,12 +155,12 @@ async function retireThird(operator: Operator): Promise<void> {
     const apply = site.start(OPERATOR, line);
     await apply.written('stdout', /retire broker-c/);
     await run('mq-raft cluster retire broker-c --allow-duplicates --yes --no-wait');
-    await site.until(
-      OPERATOR,
-      `${CONSUME} >> consumed; mq-raft cluster retire broker-c --yes --wait 2s`,
-    );
+    // While the sender runs, the topic is never empty.
+    const consumer = site.start(OPERATOR, `echo $$ > consumer.pid; exec ${CONSUME} > consumed`);
     const { code, stdout } = await apply.end(LONG_BODY_TIMEOUT_MS);
     equal(code, 0, stdout);
+    await run('kill $(cat consumer.pid)');
+    await consumer.end();
     const lines = printedLines(stdout);
     equal(lines.length, 3, stdout);
     for (const stop of lines) await run(stop);
@@ -258,7 +258,7 @@ async function scenario(owner: Owner): Promise<void> {
   writeFileSync(join(site.cwd, 'load.stop'), '');
   const { code, stdout } = await sender.end(LONG_BODY_TIMEOUT_MS);
   equal(code, 0, stdout);
-  const output = await run(`cat consumed; ${CONSUME}`);
+  const output = await run(`cat consumed; ${CONSUME} --until-empty`);
   const bodies: string[] = (output.match(/^\{.*/gm) ?? []).flatMap(
     (line) => JSON.parse(line).body ?? [],
   );
