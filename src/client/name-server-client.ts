@@ -6,6 +6,7 @@ import { ReconnectingChannel } from '../io/reconnecting-channel.ts';
 import type { Method } from '../protocol/nodes/define-method.ts';
 import {
   type GroupRoute,
+  type KeysKnown,
   NAME_SERVER_METHODS,
   type RegisterOutcome,
   type Registration,
@@ -13,6 +14,7 @@ import {
   type Unregistration,
 } from '../protocol/nodes/name-server.ts';
 import { signaturesOf } from '../protocol/nodes/registration-signature.ts';
+import type { KeyRing } from '../protocol/security/key-ring.ts';
 import { call, type RpcOptions } from '../rpc/client.ts';
 import { RpcError } from '../rpc/rpc-error.ts';
 import {
@@ -42,13 +44,13 @@ export interface NameServer {
 export class NameServerClient implements NameServer {
   readonly address: string;
   readonly #client: Client;
-  readonly #registrationKey: Uint8Array | null;
+  readonly #keys: KeyRing | null;
   #onDisconnected: (() => void) | null = null;
   #isClosed = false;
 
-  /** @param registrationKey null: registrations are not signed */
-  constructor(address: string, registrationKey: Uint8Array | null = null) {
-    this.#registrationKey = registrationKey;
+  /** @param keys null: registrations are not signed */
+  constructor(address: string, keys: KeyRing | null = null) {
+    this.#keys = keys;
     this.address = address;
     const channelOverride = new ReconnectingChannel(address, nodeCredentials(), {
       'grpc.initial_reconnect_backoff_ms': RECONNECT_MS_MIN,
@@ -79,6 +81,10 @@ export class NameServerClient implements NameServer {
     return this.#call(NAME_SERVER_METHODS.groups, null, { timeoutMs });
   }
 
+  keys(fingerprints: readonly string[], timeoutMs: number): Promise<KeysKnown> {
+    return this.#call(NAME_SERVER_METHODS.keys, fingerprints, { timeoutMs });
+  }
+
   onceDisconnected(listener: () => void): void {
     const isWatching = this.#onDisconnected !== null;
     this.#onDisconnected = listener;
@@ -99,8 +105,7 @@ export class NameServerClient implements NameServer {
   }
 
   #signatureOf(request: Registration | Unregistration): Record<string, string> {
-    const key = this.#registrationKey;
-    return key === null ? {} : signaturesOf(key, request);
+    return this.#keys === null ? {} : signaturesOf(this.#keys.inUse.registration, request);
   }
 
   async #call<Request, Response>(

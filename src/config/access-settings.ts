@@ -61,7 +61,7 @@ export const accessSettings = {
     standard: null,
     standardText: 'none',
     help: 'cluster key, which authenticates nodes and encrypts user secrets',
-    more: 'Use the same key on all nodes: at least 32 characters, for example from `openssl rand -hex 32`. It grants full access. Keep it outside the data directory, and back it up.',
+    more: 'Use the same key on all nodes: at least 32 characters, for example from `openssl rand -hex 32`. It grants full access. Keep it outside the data directory, back it up, and change it only with `mq-raft key rotate`.',
     example: ACCESS_KEY_FILE,
   }),
   'require-security': setting({

@@ -1,4 +1,4 @@
-import { equal, rejects } from 'node:assert/strict';
+import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import { ManualClock } from '../../test/memory/manual-clock.ts';
@@ -11,11 +11,14 @@ import { nodeCredentials, setNodeCredentials } from '../io/node-channel.ts';
 import { type CertificatePair, createAuthority, issueCertificate } from '../io/x509.ts';
 import type { Registration } from '../protocol/nodes/name-server.ts';
 import { isRegistrationSigned, signaturesOf } from '../protocol/nodes/registration-signature.ts';
+import { KeyRing } from '../protocol/security/key-ring.ts';
+import { type ClusterKeys, clusterKeysOf } from '../protocol/security/signature.ts';
 import type { MemberProofs } from './member-check.ts';
 import { startNameServer } from './namesrv-server.ts';
 
 const WAIT_MS = 20_000;
-const KEY = Buffer.alloc(32, 1);
+const [OLD, NEW] = [clusterKeysOf('o'.repeat(32)), clusterKeysOf('n'.repeat(32))];
+const KEY = OLD.registration;
 const VALID = { validFromMs: 0, validToMs: Date.UTC(2100, 0) };
 const [OURS, OTHER] = [createAuthority(VALID), createAuthority(VALID)];
 const N1: Registration = {
@@ -65,10 +68,10 @@ async function serve(t: TestContext, proofs: MemberProofs) {
     return server.close();
   });
   return {
-    connect: (pair: CertificatePair | null, key: Uint8Array | null = null) => {
+    connect: (pair: CertificatePair | null, key: ClusterKeys | null = null) => {
       const context = () => createSecureContext({ ...pair, ca: OURS.cert });
       setNodeCredentials(tlsChannelCredentials({ context, onPlainText: null }));
-      const client = new NameServerClient(server.address, key);
+      const client = new NameServerClient(server.address, key && new KeyRing([key]));
       clients.push(client);
       return client;
     },
@@ -80,17 +83,32 @@ async function serve(t: TestContext, proofs: MemberProofs) {
 }
 
 test('only brokers with the cluster key change routes; anyone may read them', async (t) => {
-  const { connect } = await serve(t, { registrationKey: KEY, requiresNodeCertificate: false });
-  const member = connect(null, KEY);
+  const { connect } = await serve(t, { keys: new KeyRing([OLD]), requiresNodeCertificate: false });
+  const member = connect(null, OLD);
   await member.register(N1, WAIT_MS);
   const { cluster, group, nodeId, storeUuid, term } = N1;
   const leaving = { cluster, group, nodeId, storeUuid, term, sequence: 2 };
-  for (const stranger of [connect(null), connect(null, Buffer.alloc(32, 2))]) {
+  for (const stranger of [connect(null), connect(null, NEW)]) {
     await rejects(stranger.register(N1, WAIT_MS), /same access-key-file/);
     await rejects(stranger.unregister(leaving, WAIT_MS), /same access-key-file/);
     equal((await stranger.groups(WAIT_MS))[0]?.master, 'n1');
   }
   equal(await member.unregister(leaving, WAIT_MS), true);
+});
+
+test('during a rotation both keys register, and after it only the new one', async (t) => {
+  const keys = new KeyRing([OLD, NEW], 'verifies');
+  const { connect } = await serve(t, { keys, requiresNodeCertificate: false });
+  const [old, renewed, stranger] = [connect(null, OLD), connect(null, NEW), connect(null)];
+  equal((await old.register(N1, WAIT_MS)).kind, 'recorded');
+  equal((await renewed.register({ ...N1, sequence: 2 }, WAIT_MS)).kind, 'recorded');
+  deepEqual(await stranger.keys([NEW.fingerprint, OLD.id], WAIT_MS), {
+    keyCount: 2,
+    fingerprints: [NEW.fingerprint],
+  });
+  keys.replace([NEW]);
+  await rejects(old.register({ ...N1, sequence: 3 }, WAIT_MS), /same access-key-file/);
+  equal((await renewed.register({ ...N1, sequence: 3 }, WAIT_MS)).kind, 'recorded');
 });
 
 test('a signature does not fit another address, sequence number or roster', () => {
@@ -107,7 +125,7 @@ test('a signature does not fit another address, sequence number or roster', () =
 });
 
 test('only a valid node certificate of a trusted authority may register', async (t) => {
-  const { connect } = await serve(t, { registrationKey: null, requiresNodeCertificate: true });
+  const { connect } = await serve(t, { keys: null, requiresNodeCertificate: true });
   const expired = issue('node', OURS, { validFromMs: 0, validToMs: 1_000 });
   for (const pair of [null, issue('user'), issue('namesrv'), issue('node', OTHER), expired]) {
     await rejects(connect(pair).register(N1, WAIT_MS), /node certificate/);
@@ -117,7 +135,7 @@ test('only a valid node certificate of a trusted authority may register', async 
 
 test('adding an authority keeps open connections; removing one revokes them', async (t) => {
   const { connect, trust } = await serve(t, {
-    registrationKey: null,
+    keys: null,
     requiresNodeCertificate: true,
   });
   const [old, renewed] = [connect(issue('node')), connect(issue('node', OTHER))];

@@ -39,7 +39,7 @@ import {
   TOPIC_COUNT_MAX,
 } from './limits.ts';
 import { LostGroups } from './lost-groups.ts';
-import { type MemberProofs, missingProof } from './member-check.ts';
+import { keysKnown, type MemberProofs, missingProof } from './member-check.ts';
 import { type PortBounds, PortShares } from './port-shares.ts';
 import { withProbes } from './probe-acceptor.ts';
 import { NOT_READY, type Readiness, readinessOf } from './readiness.ts';
@@ -132,6 +132,7 @@ export async function startNameServer(options: NameServerOptions): Promise<Runni
       unregister: (unregistration, call) => service.unregister(unregistration, call),
       routes: (topics) => service.routes(topics),
       groups: () => service.groups(),
+      keys: (fingerprints) => keysKnown(options.proofs?.keys ?? null, fingerprints),
     },
     (error) => {
       throw error;

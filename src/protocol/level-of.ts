@@ -94,6 +94,8 @@ export const LEVEL_OF = {
 
   /** A setting lists properties that may differ between the sends of a once key. */
   ignoredProperties: 6,
+  /** Nodes take a list of cluster keys, and a secret can be encrypted again. */
+  keyRotation: 6,
   /** The leader says what it would answer to a send. */
   sendCheck: 6,
   /** The short form of `sendDrafts` carries batches of plain messages. */

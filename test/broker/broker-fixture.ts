@@ -31,6 +31,7 @@ import type { CapacityRefusal } from '../../src/broker/group/core/metadata/capac
 import type { RetentionBounds } from '../../src/broker/group/messaging/retention/retention.ts';
 import type { TransactionParked } from '../../src/broker/group/messaging/transactions/transaction-checker.ts';
 import type { AnyMessage, MessageForm } from '../../src/protocol/requests/define-request.ts';
+import { KeyRing } from '../../src/protocol/security/key-ring.ts';
 import { clusterKeysOf } from '../../src/protocol/security/signature.ts';
 import { ByteReader, ByteWriter, SIZED } from '../../src/protocol/wire/protobuf-bytes.ts';
 import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
@@ -120,7 +121,7 @@ export async function openBroker(
     },
     state: copy,
     clock,
-    keys: CLUSTER_KEYS,
+    keys: new KeyRing([CLUSTER_KEYS]),
     onEvent: (event) => void accessEvents.push(event),
     ...options.gate,
   });

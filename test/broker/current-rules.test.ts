@@ -1,4 +1,5 @@
 /** A follower authorizes only while it knows that its users and rules are current, and the leader checks its decisions. */
+
 import { deepEqual, equal, match, throws } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
@@ -14,6 +15,7 @@ import type { PositionRequest } from '../../src/broker/group/messaging/follower/
 import { ADMIN_CALLS, type AdminRequest, isChange } from '../../src/protocol/admin/admin.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import { onTopic } from '../../src/protocol/security/access.ts';
+import { KeyRing } from '../../src/protocol/security/key-ring.ts';
 import { signatureOfSecret } from '../../src/protocol/security/signature.ts';
 import { bootstrapMembership } from '../../src/raft/membership.ts';
 import { pauseOperation } from '../../src/store/state/tables/admin/admin-table.ts';
@@ -54,11 +56,22 @@ async function openScene(
   given?: Fixture,
   silenceMsMax?: number,
 ) {
-  const scene = await openFollowerScene(featureLevel, CLUSTER_KEYS, given, silenceMsMax);
+  const scene = await openFollowerScene(
+    featureLevel,
+    new KeyRing([CLUSTER_KEYS]),
+    given,
+    silenceMsMax,
+  );
   const { clock, follower, gateway, leader, replica } = scene;
   const copy = new StateCopy();
   const batching = loneGateway(gateway, { broker: follower, clock, replica });
-  const gate = new AccessGate({ mode, state: copy, clock, keys: CLUSTER_KEYS, onEvent: () => {} });
+  const gate = new AccessGate({
+    mode,
+    state: copy,
+    clock,
+    keys: new KeyRing([CLUSTER_KEYS]),
+    onEvent: () => {},
+  });
   const linked = { ...linkFront(replica.state, batching, copy.take), local: copy };
   gate.follow(follower.freshness);
   const principalOf = (user: string) =>
@@ -393,7 +406,7 @@ test('only diagnosis and the steps of a failover are decided without a time boun
       .join(' ');
   equal(
     kindsAt(true),
-    'accessReport auditSearch catalogueState clientList diagnostics failOverFence failOverForce failOverSurvey groupLags lagHistory nodeConsumers status trafficHistory transactionProducers',
+    'accessReport auditSearch catalogueState clientList diagnostics failOverFence failOverForce failOverSurvey groupLags keyReport lagHistory nodeConsumers status trafficHistory transactionProducers',
   );
   // The leader checks the principal of these.
   equal(kindsAt(false), 'catalogueRejoin catalogueStanding failOverFinish membersReport');
@@ -488,7 +501,11 @@ suite('a broker group that follows the catalogue', () => {
 });
 
 test('a broker group that has no users yet says so, and does not call the user disabled', () => {
-  const options = { state: new StateCopy(), clock: new ManualClock(), keys: CLUSTER_KEYS };
+  const options = {
+    state: new StateCopy(),
+    clock: new ManualClock(),
+    keys: new KeyRing([CLUSTER_KEYS]),
+  };
   const gate = new AccessGate({ ...options, mode: 'enforce', onEvent: () => {} });
   const admin = gate.principalOf(null, '10.0.0.1:1', { role: 'user', name: 'admin' });
   throws(() => gate.require(admin, 'operator', STATUS, 'diagnosis'), /has no users yet/);

@@ -13,7 +13,7 @@ import { FOLLOWER_READS } from '../../src/broker/common/limits/pull.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import { decodeMessageRecords } from '../../src/protocol/message/message-record.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
-import type { ClusterKeys } from '../../src/protocol/security/signature.ts';
+import type { KeyRing } from '../../src/protocol/security/key-ring.ts';
 import type { ReplicaStatus } from '../../src/replica/replica.ts';
 import { SwitchableState } from '../../src/store/state/switchable-state.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';
@@ -32,7 +32,7 @@ export type FollowerScene = Awaited<ReturnType<typeof openFollowerScene>>;
 
 export async function openFollowerScene(
   featureLevel?: number,
-  keys: ClusterKeys | null = null,
+  keys: KeyRing | null = null,
   given?: Fixture & { readonly gateway?: Gateway },
   catalogueSilenceMsMax = Number.POSITIVE_INFINITY,
 ) {

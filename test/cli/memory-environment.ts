@@ -143,6 +143,7 @@ export class MemoryTerminal {
         this.credentials = credentials;
       },
       openAdmin: (target, timeoutMs, group) => this.#admin(target, timeoutMs, group),
+      askKeys: async () => ({ keyCount: 0, fingerprints: [] }),
       openBackupNode: (address, name) => this.backupNode(address, name),
       openBucket: (url) => assert.fail(`${url} is not in memory`),
       openStream: (address) => this.openStream(address),

@@ -5,10 +5,25 @@ import type { Command } from '../../src/store/state/features/commands.ts';
 
 export type AccessCommand = Extract<
   Command,
-  { kind: 'userPut' | 'userSecretPut' | 'userDelete' | 'accessRulePut' | 'accessRuleTake' }
+  {
+    kind:
+      | 'userPut'
+      | 'userSecretPut'
+      | 'userSecretReseal'
+      | 'userDelete'
+      | 'accessRulePut'
+      | 'accessRuleTake';
+  }
 >;
 
-const KINDS = ['userPut', 'userSecretPut', 'userDelete', 'accessRulePut', 'accessRuleTake'];
+const KINDS = [
+  'userPut',
+  'userSecretPut',
+  'userSecretReseal',
+  'userDelete',
+  'accessRulePut',
+  'accessRuleTake',
+];
 
 export function isOfAccess(command: Command): command is AccessCommand {
   return KINDS.includes(command.kind);
@@ -36,6 +51,10 @@ export class AccessModel {
       }
       case 'userSecretPut':
         if (existed) user.facts = { ...user.facts, sealedSecret: command.sealedSecret };
+        return { kind: 'userChanged', existed };
+      case 'userSecretReseal':
+        if (existed && Reflect.get(user.facts, 'sealedSecret') === command.before)
+          user.facts = { ...user.facts, sealedSecret: command.after };
         return { kind: 'userChanged', existed };
       case 'userDelete':
         return { kind: 'userDeleted', existed: this.#users.delete(command.user) };

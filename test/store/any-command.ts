@@ -498,6 +498,10 @@ export const aCommand: fc.Arbitrary<Command> = fc.oneof(
     },
     PLAIN,
   ),
+  fc.record(
+    { kind: fc.constant('userSecretReseal' as const), user: aName, before: aName, after: aName },
+    PLAIN,
+  ),
   ...PLACEMENT_COMMANDS,
   fc.record({ kind: fc.constant('groupUse' as const), group: aName, atMs: aTimeMs }, PLAIN),
   fc.record({ kind: fc.constant('userDelete' as const), user: aName }, PLAIN),

@@ -1,6 +1,7 @@
 /** Identifies the version of a user by which a request was authorized, so that the leader can tell when it is outdated. */
 import { crc32 } from 'node:zlib';
 import type { AuthorizedUser, CallContext } from './broker-api.ts';
+import { markOfSecret } from './secret-seal.ts';
 import type { AccessRule, User } from './views.ts';
 
 const known = new WeakMap<User, Map<string, AuthorizedUser>>();
@@ -14,7 +15,7 @@ export function authorizedUserOf(user: User, sealedSecret: string): AuthorizedUs
   const before = bySecret.get(sealedSecret);
   if (before !== undefined) return before;
   const rules = crc32(JSON.stringify([user.isSuper, user.rules.map(ruleText)]));
-  const authorizedUser = { user: user.user, rules, secret: crc32(sealedSecret) };
+  const authorizedUser = { user: user.user, rules, secret: markOfSecret(sealedSecret) };
   known.set(user, bySecret.set(sealedSecret, authorizedUser));
   return authorizedUser;
 }

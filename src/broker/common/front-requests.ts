@@ -13,7 +13,8 @@ export type FrontKind =
   | 'reply'
   | 'receiptHeard'
   | 'auditSearch'
-  | 'accessReport';
+  | 'accessReport'
+  | 'keyReport';
 
 /** To `quotaList` and `clientList` the front answers with its own part: the meters of connections, and the sessions. */
 export type FrontRequest = Extract<

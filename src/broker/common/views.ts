@@ -72,6 +72,7 @@ export interface StateUpdate {
 
 export interface UsersView {
   user(name: string): User | null;
+  all?(): Iterable<User>;
   isEmpty?(): boolean;
   /** The listener runs after users have changed. */
   watch?(listener: () => void): void;

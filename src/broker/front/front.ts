@@ -85,6 +85,8 @@ export class Front {
           refusals: access.audit.refusals(),
           oldSecretUses: access.oldSecretUses(),
         };
+      case 'keyReport':
+        return access.keyUses.report();
       case 'quotaList':
         return { kind: 'quotas', quotas: this.meters.all() };
       default:

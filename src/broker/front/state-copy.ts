@@ -18,6 +18,7 @@ export class StateCopy implements LocalView {
 
   readonly access: views.UsersView = {
     user: (name) => this.#users.get(name) ?? null,
+    all: () => this.#users.values(),
     isEmpty: () => this.#users.size === 0,
     watch: (listener) => void this.#userListeners.push(listener),
   };

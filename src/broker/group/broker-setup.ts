@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../io/clock.ts';
 import type { OwnSettings } from '../../protocol/cluster-settings.ts';
-import type { ClusterKeys } from '../../protocol/security/signature.ts';
+import type { KeyRing } from '../../protocol/security/key-ring.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { awaitsRejoin } from '../../store/state/features/placement/histories.ts';
 import type { LiveNode, RoomReport } from '../common/broker-api.ts';
@@ -74,7 +74,7 @@ export interface BrokerOptions {
   /** Default: the leader tells the other broker groups that it stays where it is. */
   readonly spreadsLeaders?: boolean;
   /** Seals the secrets of users and signs their tokens. Default: users cannot have secrets. */
-  readonly keys?: ClusterKeys | null;
+  readonly keys?: KeyRing | null;
   /** How long users are served without word from the catalogue. Default: for ever. */
   readonly catalogueSilenceMsMax?: number;
   /** Default: the disk is never full. */

@@ -139,7 +139,7 @@ export class Broker {
   constructor(options: BrokerOptions) {
     const surroundings = openContext(options, this.counters, this.#waitingConsumers());
     const catalogue = new Catalogue(surroundings, {
-      sealKey: options.keys?.seal ?? null,
+      sealKeys: () => options.keys?.sealKeys ?? [],
       deleteTopic: (topic) => new Topics(context).delete(topic, CATALOGUE_ACTOR),
     });
     const context: GroupContext = { ...surroundings, catalogue };

@@ -6,23 +6,19 @@
 import { resolve } from 'node:path';
 import { nonAsciiIn, oddCharacterIn } from '../../base/odd-characters.ts';
 import { parseToken } from '../../protocol/security/access-token.ts';
-import {
-  CLUSTER_KEY_LENGTH_MIN,
-  type Credentials,
-  clusterKeysOf,
-} from '../../protocol/security/signature.ts';
+import { isKeyList, KEY_REREAD_MS, parseKeyFile } from '../../protocol/security/key-file.ts';
+import type { Credentials } from '../../protocol/security/signature.ts';
 import { CliError, usageError } from './cli-error.ts';
-import type { CallCredentials, CliEnvironment } from './environment.ts';
+import { type CallCredentials, type CliEnvironment, UserFileError } from './environment.ts';
 import { CLI_EXIT } from './exit-codes.ts';
 
 export interface CredentialFlags {
   readonly credentials?: string;
 }
 
-export type Identity =
-  | CallCredentials
-  | (Credentials & { readonly clusterKey: string })
-  | { readonly certificatePath: string };
+type KeyIdentity = Credentials & { readonly clusterKey: string; readonly keyPath: string };
+
+export type Identity = CallCredentials | KeyIdentity | { readonly certificatePath: string };
 
 /** @returns null if no credentials are given */
 export function chosenCredentials(
@@ -76,19 +72,43 @@ function readCredentials(
   const [user, secret] = [settingOf('accessKey'), settingOf('secretKey')];
   if (user !== '' && secret !== '')
     return { user: checkedUser(user, `The accessKey in ${path}`), secret };
-  if (
-    /^\S+$/.test(text) &&
-    !/accessKey|secretKey/.test(text) &&
-    text.length >= CLUSTER_KEY_LENGTH_MIN
-  ) {
-    return { ...clusterKeysOf(text).operator, clusterKey: text };
-  }
+  const key = keyIdentityOf(path, text);
+  if (key !== null) return key;
   throw new CliError({
     exit: CLI_EXIT.usage,
     what: `${path} has no credentials`,
     why: whyNone(text, user === '' ? 'accessKey' : 'secretKey'),
     todo: 'write two lines into it: accessKey: NAME, and secretKey: SECRET',
   });
+}
+
+function keyIdentityOf(keyPath: string, text: string): KeyIdentity | null {
+  const isBare = /^\S+$/.test(text) && !/accessKey|secretKey/.test(text);
+  const file = isBare || isKeyList(text) ? parseKeyFile(text) : null;
+  if (file === null || 'problem' in file) return null;
+  return { ...file.keys[0].operator, clusterKey: file.keys[0].text, keyPath };
+}
+
+/** Credentials that follow their key file, so that a long command such as the archiver outlives a rotation. */
+export function followingKeyFile(
+  first: KeyIdentity,
+  { clock, files }: Pick<CliEnvironment, 'clock' | 'files'>,
+): Credentials {
+  let [current, readAtMs] = [first, clock.monotonicMs()];
+  return {
+    user: first.user,
+    get secret() {
+      if (clock.monotonicMs() - readAtMs < KEY_REREAD_MS) return current.secret;
+      readAtMs = clock.monotonicMs();
+      try {
+        current = keyIdentityOf(first.keyPath, files.read(first.keyPath)?.trim() ?? '') ?? current;
+      } catch (error) {
+        // The file is being replaced. If it stays unusable, a rotation names this caller and waits.
+        if (!(error instanceof UserFileError)) throw error;
+      }
+      return current.secret;
+    },
+  };
 }
 
 function whyNone(text: string, missing: string): string {

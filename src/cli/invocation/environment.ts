@@ -11,6 +11,7 @@ import type { VerifyClient } from '../../client/verify-client.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
 import type { ObjectStore } from '../../io/object-store.ts';
+import type { KeysKnown } from '../../protocol/nodes/name-server.ts';
 import type { Credentials } from '../../protocol/security/signature.ts';
 import type { ReadDisk } from '../../store/offline/inspect/read-disk.ts';
 import type { KvStore } from '../../store/state/kv/kv-store.ts';
@@ -92,6 +93,8 @@ export interface CliEnvironment {
   signAs(credentials: CallCredentials): void;
   openClient(target: Target, timeoutMs: number): MqClient;
   openAdmin(target: Target, timeoutMs: number, group: string | null): AdminClient;
+  /** Which of these cluster keys a name server accepts. Rejects with NameServerUnavailable. */
+  askKeys(address: string, fingerprints: readonly string[], timeoutMs: number): Promise<KeysKnown>;
   /** The caller closes the client. @param raftAddress the address of a node */
   openBackupNode(raftAddress: string, name: string): BackupNodeClient;
   /** @param url `s3://bucket/prefix` */

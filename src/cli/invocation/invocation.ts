@@ -16,7 +16,12 @@ import { type Paint, paintFor, wrap } from '../output/text.ts';
 import { type Doing, errorReportOf, hasNoUsersYet, usageError } from './cli-error.ts';
 import { shellWord } from './command-words.ts';
 import type { Context } from './contexts.ts';
-import { type CredentialFlags, chosenCredentials, type Identity } from './credentials.ts';
+import {
+  type CredentialFlags,
+  chosenCredentials,
+  followingKeyFile,
+  type Identity,
+} from './credentials.ts';
 import type { CliEnvironment, Output, TlsChoice } from './environment.ts';
 import { CLI_EXIT, type CliExit } from './exit-codes.ts';
 import { type ChosenTarget, chosenTarget } from './target.ts';
@@ -230,7 +235,10 @@ function reachOf(
     environment.connectWithTls({ caPath: tls?.caPath ?? null, ...credentials });
   } else {
     if (tls !== null) environment.connectWithTls(tls);
-    if (credentials !== null) environment.signAs(credentials);
+    if (credentials !== null)
+      environment.signAs(
+        'keyPath' in credentials ? followingKeyFile(credentials, environment) : credentials,
+      );
   }
   const { instead: addresses } = options;
   const target =

@@ -54,7 +54,7 @@ export function machinesOf(
         'give each its own machine; to try things on one, use `mq-raft dev`',
       );
     }
-    const name = `ns-${host.replace(/[^\w.-]/g, '-')}`;
+    const name = nameServerNameOf(host);
     const nameServer = address === undefined ? null : { name, address };
     if (own.length === 0) return [{ name, host, broker: null, nameServer }];
     return own.map((broker, at) => ({
@@ -64,6 +64,11 @@ export function machinesOf(
       nameServer: at === 0 ? nameServer : null,
     }));
   });
+}
+
+/** The name of a name server's certificate. */
+export function nameServerNameOf(host: string): string {
+  return `ns-${host.replace(/[^\w.-]/g, '-')}`;
 }
 
 export function machineHostOf(address: string): string {

@@ -126,7 +126,9 @@ function knownSecrets({ credentials, environment }: Invocation): readonly string
   const variables = Object.entries(environment.variables).filter(([name]) =>
     SECRET_VARIABLE.test(name),
   );
-  const own = Object.entries(credentials ?? {}).filter(([name]) => name !== 'user');
+  const own = Object.entries(credentials ?? {}).filter(
+    ([name]) => name !== 'user' && name !== 'keyPath',
+  );
   return [...variables, ...own].map(([, value]) => String(value ?? ''));
 }
 

@@ -40,6 +40,7 @@ import { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
 import type { TaskTracker } from '../monitoring/task-tracker.ts';
 import { saveCodeCacheSoon } from '../process/code-cache.ts';
 import { endWith, exitOnUncaught, exitWith, onStopSignal } from '../process/exit.ts';
+import { KeyWatcher } from '../process/key-watcher.ts';
 import { createLogger, type Logger } from '../process/logger.ts';
 import { openNodeTls } from '../process/node-tls.ts';
 import { settledOrEnd } from '../process/server-settings.ts';
@@ -160,8 +161,10 @@ async function enterGroup(
   const addresses = [advertised.raft, advertised.grpc];
   const hasPeers = asked.members.length !== 1;
   const tls = await openNodeTls({ tls: asked.tls, directory, clock, logger, addresses, hasPeers });
-  const security = openSecurity(asked, { tls, clock });
-  const access = openNodeAccess(asked, { clock, logger, security });
+  const { keyPath } = asked.access;
+  const keyFile = keyPath === null ? null : new KeyWatcher(keyPath, clock, logger);
+  const security = openSecurity(asked, { tls, keyFile, clock });
+  const access = openNodeAccess(asked, keyFile, { clock, logger, security });
   const options = await bootstrap(asked, {
     disk: new NodeDisk(),
     clock,

@@ -15,6 +15,7 @@ import type { BrokerCallClient } from '../../client/broker-call-client.ts';
 import type { NameServer } from '../../client/name-server-client.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { RoomReport } from '../../protocol/broker-api.ts';
+import type { KeyRing } from '../../protocol/security/key-ring.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { RunningReplica } from '../../replica/replica-options.ts';
 import type { Logger } from '../process/logger.ts';
@@ -51,7 +52,7 @@ export interface NetworkPorts {
   /** Connects to a node of another broker group. */
   connectBroker(address: string): BrokerCallClient;
   /** @param key signs registrations */
-  connectNameServer(address: string, key: Uint8Array | null): NameServer;
+  connectNameServer(address: string, keys: KeyRing | null): NameServer;
   /** The source `ip:port` of each replication stream. */
   peerAddresses(): readonly string[];
   /** All IP addresses of a host; null if the lookup fails. */

@@ -171,7 +171,7 @@ async function networkOf(
     forwards: createGrpcForwardTransport(),
     admin: createGrpcAdminTransport(),
     connectBroker: (address) => createBrokerCallClient(address),
-    connectNameServer: (address, key) => new NameServerClient(address, key),
+    connectNameServer: (address, keys) => new NameServerClient(address, keys),
     peerAddresses: () => transport.peerAddresses(),
     resolve: addressesOfHost,
   };

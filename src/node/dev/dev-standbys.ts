@@ -12,7 +12,7 @@ import { pause } from '../../io/pause.ts';
 import { AdminError, NO_OPTIONS } from '../../protocol/admin/admin.ts';
 import { signedHeaders } from '../../protocol/security/signature.ts';
 import { readBootstrapRecord } from '../../store/log/startup/founding-file.ts';
-import { readClusterKeys } from '../process/server-settings.ts';
+import { readKeyFile } from '../process/key-watcher.ts';
 import { type DevPlan, isFounder } from './plan.ts';
 
 /** A new group first raises its feature level and pins its stores. */
@@ -32,7 +32,7 @@ export function signAsOperator(
 ): void {
   const path = variables['MQ_RAFT_BROKER_ACCESS_KEY_FILE'];
   if (!path) return;
-  const { operator } = readClusterKeys(path);
+  const [{ operator }] = readKeyFile(path).keys;
   setNodeSigner(() => signedHeaders(operator, clock.wallMs()));
 }
 

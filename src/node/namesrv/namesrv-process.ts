@@ -13,9 +13,10 @@ import { historyRefusalText } from '../../protocol/nodes/name-server.ts';
 import { withProxyProtocol } from '../../rpc/proxy-acceptor.ts';
 import { saveCodeCacheSoon } from '../process/code-cache.ts';
 import { exitOnUncaught, exitWith, onStopSignal } from '../process/exit.ts';
+import { KeyWatcher } from '../process/key-watcher.ts';
 import { createLogger, type Logger } from '../process/logger.ts';
 import { openNodeTls, tlsOptionsOf } from '../process/node-tls.ts';
-import { readClusterKeys, settledOrEnd } from '../process/server-settings.ts';
+import { settledOrEnd } from '../process/server-settings.ts';
 
 function logEvent(logger: Logger, event: NameServerEvent): void {
   switch (event.kind) {
@@ -67,7 +68,7 @@ function logEvent(logger: Logger, event: NameServerEvent): void {
   }
 }
 
-function proofsOf(values: NamesrvValues, logger: Logger): MemberProofs {
+function proofsOf(values: NamesrvValues, clock: NodeClock, logger: Logger): MemberProofs {
   const { 'access-key-file': keyPath, listen } = values;
   const requiresNodeCertificate = values['tls-client-auth'] === 'nodes';
   if (keyPath === null && !requiresNodeCertificate && !isLocalAddress(listen)) {
@@ -76,8 +77,9 @@ function proofsOf(values: NamesrvValues, logger: Logger): MemberProofs {
       'Any machine can register as a broker: set access-key-file (docs/access.md)',
     );
   }
-  const registrationKey = keyPath === null ? null : readClusterKeys(keyPath).registration;
-  return { registrationKey, requiresNodeCertificate };
+  // The watcher ends with the process.
+  const keys = keyPath === null ? null : new KeyWatcher(keyPath, clock, logger, 'verifies').ring;
+  return { keys, requiresNodeCertificate };
 }
 
 function groupAndCluster(pair: string): readonly [string, string] {
@@ -114,7 +116,7 @@ export async function runNameServer(): Promise<void> {
       withProxyProtocol(acceptor, { proxyFrom: values['proxy-from'], clock, logger }),
     hasRelay: values['classic-relay'],
     serveOnly: new Map(values['serve-only'].map(groupAndCluster)),
-    proofs: proofsOf(values, logger),
+    proofs: proofsOf(values, clock, logger),
     clock,
     onEvent: (event) => logEvent(logger, event),
   });

@@ -1,16 +1,11 @@
 /** Loads the configuration of a server process from flags, environment and file. */
-import { EXIT_CODE, FatalError } from '../../base/errors.ts';
+import { EXIT_CODE } from '../../base/errors.ts';
 import { parseCommandLine } from '../../config/command-line.ts';
 import { type ConfigFile, parseConfigFile } from '../../config/config-file.ts';
 import { type Problem, problem, problemText } from '../../config/problem.ts';
 import { type Settled, settle } from '../../config/resolve-settings.ts';
 import { type ServerSettings, type SettingTable, variableOf } from '../../config/setting.ts';
 import { readText } from '../../io/node/read-text.ts';
-import {
-  CLUSTER_KEY_LENGTH_MIN,
-  type ClusterKeys,
-  clusterKeysOf,
-} from '../../protocol/security/signature.ts';
 
 export type ServerStart<Table extends SettingTable> =
   | { readonly kind: 'help'; readonly text: string }
@@ -57,26 +52,5 @@ function readConfigFile(path: string): ConfigFile | Problem {
   } catch (error) {
     if (!(error instanceof Error && 'code' in error)) throw error;
     return problem(path, `it cannot be read: ${String(error.code)}`);
-  }
-}
-
-/**
- * Reads the file of the setting access-key-file.
- * @throws FatalError when the key cannot be used
- */
-export function readClusterKeys(path: string): ClusterKeys {
-  const text = readKey(path).trim();
-  if (text.length >= CLUSTER_KEY_LENGTH_MIN) return clusterKeysOf(text);
-  const message = `The cluster key in ${path} has ${text.length} characters, at least ${CLUSTER_KEY_LENGTH_MIN} are needed. Make one with: openssl rand -hex 32`;
-  throw new FatalError('badConfiguration', message);
-}
-
-function readKey(path: string): string {
-  try {
-    return readText(path);
-  } catch (error) {
-    if (!(error instanceof Error && 'code' in error)) throw error;
-    const message = `Cannot read the cluster key: ${error.message}`;
-    throw new FatalError('badConfiguration', message, { cause: error });
   }
 }

@@ -121,6 +121,11 @@ function directoryOf({ kind, addresses }: Target, patienceMs: number): NodeDirec
   return new NodeDirectory({ nameServers: [], endpoints, clock });
 }
 
+function askKeys(address: string, fingerprints: readonly string[], timeoutMs: number) {
+  const client = new NameServerClient(address);
+  return client.keys(fingerprints, timeoutMs).finally(() => client.close());
+}
+
 function connectWithTls({ caPath, certificatePath }: TlsChoice): void {
   try {
     const own = certificatePath === undefined ? null : readPem(certificatePath);
@@ -244,6 +249,7 @@ function environmentOf(
           : signedHeaders(credentials, clock.wallMs()),
       ),
     openAdmin: (target, timeoutMs, group) => openAdmin(target, timeoutMs, group),
+    askKeys,
     openBackupNode: (address, name) => createBackupNode(address, name, clock),
     openBucket: async (url, note) => {
       const { s3Store } = await import('../../io/node/s3/s3-store.ts');

@@ -59,6 +59,7 @@ export const accessZh: Readonly<Record<keyof typeof ACCESS, string>> = {
   rulesJustConfirmed: '此节点刚刚确认其用户和规则。请重新发送消息。',
   noNodeCertificate: '节点须出示由受信任机构签发的节点证书（tls-client-auth: nodes）。',
   unsigned: '该集群要求身份验证：请为客户端配置 AccessKey（用户名）及其密钥。',
+  keyRetired: '集群密钥已轮换，基于旧密钥的凭据已失效。',
   otherClusterKey: '调用方的集群密钥与本节点不同。',
   wrongSecret: '不存在使用该密钥的用户“{user}”。',
   tokenInvalid: '令牌无效或已被吊销。',

@@ -135,6 +135,7 @@ export const CHECK_IDS = [
   'sameSettings',
   'classicRepeats',
   'certificates',
+  'clusterKey',
   'oneCatalogue',
   // Checks of sites, only in groups that have a location or a policy.
   'survives',

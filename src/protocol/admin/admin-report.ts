@@ -197,6 +197,8 @@ export const checkReport = {
   securityCheck: field(8, optional(message(checkFields))),
   /** Separate for the same reason; absent if no member has `tls-cert`. */
   certificateCheck: field(31, optional(message(checkFields))),
+  /** Separate for the same reason; absent if no member has a cluster key. */
+  keyCheck: field(110, optional(message(checkFields))),
   /** Separate for the same reason; absent if there is nothing to report. */
   history: field(9, optional(message({ checks: field(1, list(checkFields)) }))),
   /** Separate for the same reason; absent from older versions. */
@@ -295,6 +297,7 @@ export function allChecksOf({
   clientIdsCheck,
   rewindsCheck,
   certificateCheck,
+  keyCheck,
   history,
   capacity,
   retention,
@@ -316,6 +319,7 @@ export function allChecksOf({
       clientIdsCheck,
       rewindsCheck,
       certificateCheck,
+      keyCheck,
     ].filter((each) => each !== undefined),
   ];
 }

@@ -123,6 +123,10 @@ export const ACCESS = {
     'unauthenticated',
     'Authentication is required: give your client an access key (a user name) and its secret.',
   ],
+  keyRetired: [
+    'unauthenticated',
+    'The cluster key was rotated, and credentials that rest on the old one have ended.',
+  ],
   otherClusterKey: ['unauthenticated', 'The caller has a different cluster key from this node.'],
   wrongSecret: ['unauthenticated', 'There is no user "{user}" with this secret.'],
   tokenInvalid: ['unauthenticated', 'The token is invalid or has been revoked.'],

@@ -9,6 +9,7 @@ import {
   list,
   text,
   textOrNull,
+  u32,
   u32List,
   u64,
   type ValueOf,
@@ -32,6 +33,7 @@ export type ClassicPort = ValueIn<typeof classicPort>;
 export type Registration = ValueIn<typeof registration>;
 export type Roster = ValueIn<typeof roster>;
 export type Unregistration = ValueIn<typeof unregistration>;
+export type KeysKnown = ValueIn<typeof keysKnown>;
 export type GroupRoute = ValueIn<typeof groupRoute>;
 
 /** What a name server last answered to a process. `new`: nothing yet. */
@@ -324,6 +326,13 @@ const routes = wireMessage({
   },
 );
 
+/** Anybody may ask, so a name server only confirms the fingerprints that the caller has. */
+const keysKnown = wireMessage({
+  /** 0: the name server has no `access-key-file`. */
+  keyCount: field(1, u32),
+  fingerprints: field(2, listOf(text)),
+});
+
 export const NAME_SERVER_METHODS = {
   register: unary(
     '/mqraft.NameServer/Register',
@@ -334,4 +343,5 @@ export const NAME_SERVER_METHODS = {
   unregister: unary('/mqraft.NameServer/Unregister', unregistration, single(flag)),
   routes: unary('/mqraft.NameServer/Routes', single(listOf(text)), routes),
   groups: unary('/mqraft.NameServer/Groups', NOTHING, single(listOf(groupRoute))),
+  keys: unary('/mqraft.NameServer/Keys', single(listOf(text)), keysKnown),
 };

@@ -1,8 +1,9 @@
 /** Who may do what: users, their rules, and what was refused. */
+import { LEVEL_OF } from '../level-of.ts';
 import { ACTIONS, onCluster, RESOURCE_KINDS } from '../security/access.ts';
-import { field, flag, list, message, text, u64, type ValueOf } from '../wire/record-fields.ts';
+import { field, flag, list, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, optional, orNull, word } from './call-fields.ts';
-import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
 import { existedInAny, keepFirst, mergeByName } from './route-by.ts';
 
 const rule = {
@@ -173,6 +174,39 @@ export const accessReport = defineRequest('accessReport', 37, {
   routeBy: 'askedGroup',
 });
 
+/** What depends on which cluster key at the asked node. */
+export const keyReport = defineRequest('keyReport', 2030, {
+  since: LEVEL_OF.keyRotation,
+  answeredBy: 'askedNode',
+  needs: [onCluster('get')],
+  fields: {},
+  answer: answer('keysReported', 2030, {
+    /** The first is in use. Each has the number of valid secrets that it opens. */
+    keys: field(1, list({ id: field(1, text), secretCount: field(2, u32) })),
+    /** Valid secrets that none of them opens. */
+    unopenedCount: field(2, u32),
+    /** The keys with which archivers have reported lately; empty text for other credentials. */
+    archiverKeyIds: field(3, listOf(text)),
+  }),
+  routeBy: 'askedGroup',
+});
+
+/** Encrypts with the leader's key in use all secrets that its other key, or the given one, opens. */
+export const secretsReseal = defineRequest('secretsReseal', 2031, {
+  since: LEVEL_OF.keyRotation,
+  needs: 'operator',
+  fields: {
+    /** The leader refuses if it uses another key. */
+    keyId: field(1, text),
+    /** For the secrets of an old backup, in hex digits; else empty. No key in use ever travels. */
+    retiredSealKey: field(2, text),
+  },
+  answer: answer('secretsResealed', 2031, { count: field(1, u32) }),
+  routeBy: 'askedGroup',
+});
+
+export type KeyReport = AnswerOf<typeof keyReport>;
+export type SecretsResealRequest = RequestOf<typeof secretsReseal>;
 export type AccessRuleDescription = ValueOf<typeof rule>;
 export type UserDescription = ValueOf<typeof user>;
 export type UserChangeRequest = RequestOf<typeof userChange>;

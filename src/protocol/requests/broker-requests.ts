@@ -12,6 +12,8 @@ import {
   accessPut,
   accessReport,
   accessTake,
+  keyReport,
+  secretsReseal,
   userChange,
   userDelete,
   userList,
@@ -229,6 +231,8 @@ const REQUESTS = [
   accessTake,
   accessExplain,
   accessReport,
+  keyReport,
+  secretsReseal,
 ] as const;
 
 type Form = (typeof REQUESTS)[number];

@@ -1,5 +1,5 @@
 /** How strict a node is, what its group requires of every node, and what follows from the two. */
-import { field, flag, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
+import { field, flag, list, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { ACCESS_MODES } from './access.ts';
 import { listOf, optional, orNull, word } from './call-fields.ts';
 
@@ -51,6 +51,19 @@ export const certificateReport = {
   problem: field(4, optional(text)),
 };
 
+/** What a node has taken from its `access-key-file`. */
+const keyFileReport = {
+  /** The first is in use. */
+  keys: field(
+    1,
+    list({ id: field(1, text), generation: field(2, u32), madeAtMs: field(3, optional(u64)) }),
+  ),
+  writtenAtMs: field(2, u64),
+  /** Why the file's present text is not in use. */
+  problem: field(3, optional(text)),
+};
+export type KeyFileReport = ValueOf<typeof keyFileReport>;
+
 /** A node's report about itself. */
 export const securityReport = {
   /** The values that the node is configured with. */
@@ -67,8 +80,17 @@ export const securityReport = {
   plainTo: field(6, listOf(text)),
   /** The file of `tls-cert`; absent from older versions. */
   certificate: field(7, optional(message(certificateReport))),
+  /** Absent without a key, and from older versions. */
+  keyFile: field(8, optional(message(keyFileReport))),
 };
 export type SecurityReport = ValueOf<typeof securityReport>;
+
+/** Whether the node accepts every key that the other one does. */
+export function hasKeysOf(node: SecurityReport, other: SecurityReport): boolean {
+  const idsOf = ({ keyId, keyFile }: SecurityReport) =>
+    keyFile?.keys.map(({ id }) => id) ?? [keyId];
+  return idsOf(other).every((id) => idsOf(node).includes(id));
+}
 
 export function isStricter(aspect: Aspect, a: Security, b: Security): boolean {
   const order: readonly string[] = REQUIRABLE[aspect];

@@ -4,7 +4,7 @@
  *
  * Nodes sign in the same way, with a secret derived from the cluster key.
  */
-import { createHmac, hkdfSync, type KeyObject, timingSafeEqual } from 'node:crypto';
+import { createHash, createHmac, hkdfSync, type KeyObject, timingSafeEqual } from 'node:crypto';
 import { isHmacOf } from './hmac.ts';
 
 export const AUTHORIZATION_HEADER = 'authorization';
@@ -27,11 +27,17 @@ export const NODE_USER = '%node';
 /** An operator who uses the cluster key as credentials. Unlike a node's, these requests are audited. */
 export const KEY_USER = '%cluster-key';
 
-const KEY_SIZE_BYTES = 32;
+export const KEY_SIZE_BYTES = 32;
+/** Enough to tell keys apart. */
+const KEY_ID_DIGITS = 8;
 /** The shortest text of a cluster key; 32 random bytes are longer in any notation. */
 export const CLUSTER_KEY_LENGTH_MIN = 32;
 
 export interface ClusterKeys {
+  /** A hash that names the key, and opens nothing. */
+  readonly fingerprint: string;
+  /** The first digits of the fingerprint. */
+  readonly id: string;
   /** Encrypts the secrets of users in the log. */
   readonly seal: Uint8Array;
   readonly node: Credentials;
@@ -45,12 +51,16 @@ export interface ClusterKeys {
 export function clusterKeysOf(text: string): ClusterKeys {
   const derive = (purpose: string) =>
     Buffer.from(hkdfSync('sha256', text.trim(), '', `mq-raft ${purpose}`, KEY_SIZE_BYTES));
+  const registration = derive('registrations');
+  const fingerprint = createHash('sha256').update('key id').update(registration).digest('hex');
   return {
+    fingerprint,
+    id: fingerprint.slice(0, KEY_ID_DIGITS),
     seal: derive('secrets of users'),
     node: { user: NODE_USER, secret: derive('nodes of the cluster').toString('hex') },
     operator: { user: KEY_USER, secret: derive('operators').toString('hex') },
     token: derive('tokens'),
-    registration: derive('registrations'),
+    registration,
   };
 }
 

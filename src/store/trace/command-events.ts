@@ -204,6 +204,6 @@ type NotAboutQueued = Listed<`
   queueSeal quotaPut readerPut resendAdvance retirementPut sentBack settingPut spanRelease spanReset
   standbyMarksPut subscriptionPut termRunsPut topicDelete topicExpiryPut topicKeepPut topicLeave
   topicMaxRetentionPut topicMoveEnd topicMovePut topicPut topicRetentionPut topicTypesPut userDelete userPut
-  userSecretPut userSecretRotate
+  userSecretPut userSecretReseal userSecretRotate
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut
 `>;

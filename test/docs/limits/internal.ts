@@ -13,7 +13,8 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     EXPANDING.answerMsMax FOUND.ownerMs FOUND.roundsMax FOUND.sameQuestionsMax GATEWAY_LIMITS.callMsMax LITE_LIMITS.clientsKnownMax
     LITE_LIMITS.lookedAtPerSweepMax LITE_LIMITS.movesPerEntryMax LITE_LIMITS.numbersLeftMin
     METADATA_LIMITS.sizeSamplesMax METADATA_LIMITS.sliceMsMax PULL_LIMITS.rememberedMax
-    PULL_LIMITS.newGroupsPerReportMax PULL_LIMITS.recheckMs PULL_LIMITS.rewindsAtOnce PULL_LIMITS.reportSilenceMsMax SUBSCRIPTIONS.pollGapMsMax SUBSCRIPTIONS.silenceMsMax TRAFFIC.flowsMax`,
+    PULL_LIMITS.newGroupsPerReportMax PULL_LIMITS.recheckMs PULL_LIMITS.rewindsAtOnce PULL_LIMITS.reportSilenceMsMax SUBSCRIPTIONS.pollGapMsMax SUBSCRIPTIONS.silenceMsMax TRAFFIC.flowsMax
+    USER_LIMITS.usersPerResealMax`,
   'broker/group/messaging/once/limits.ts': 'ONCE',
   'namesrv/limits.ts': 'DISMISS_MS_MAX PROBE_SILENCE_MS_MAX PUNCTUAL_SILENCE_MS_MAX',
   'broker/common/names.ts': 'QUOTED_LENGTH_MAX',
@@ -43,6 +44,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
   'protocol/log/membership-codec.ts': 'MEMBERSHIP_SIZE_BYTES_MAX',
   'protocol/message/message-record.ts': 'MESSAGE_RECORD_LIMITS',
   'protocol/nodes/name-server.ts': 'NAME_LENGTH_MAX ROSTER_LENGTH_MAX',
+  'protocol/security/key-file.ts': 'KEYS_PER_FILE_MAX KEY_GENERATION_MAX',
   'protocol/proxy-header.ts': 'V1_SIZE_BYTES_MAX',
   'protocol/wire/protobuf-bytes.ts': 'RECORD_TEXT_SIZE_BYTES_MAX',
 };

@@ -14,6 +14,7 @@ import type { MachinePorts, NetworkPorts, NodePorts } from '../../../src/node/br
 import { gateOf } from '../../../src/node/broker/security/node-access.ts';
 import type { Logger } from '../../../src/node/process/logger.ts';
 import type { SecurityReport } from '../../../src/protocol/requests/security.ts';
+import { KeyRing } from '../../../src/protocol/security/key-ring.ts';
 import { clusterKeysOf } from '../../../src/protocol/security/signature.ts';
 import type { Prng } from '../../prng.ts';
 import type { Machine } from './machine.ts';
@@ -84,7 +85,14 @@ function portsOf(surroundings: Surroundings): NodePorts {
   const security = new NodeSecurity({ own: () => ({ ...KEY_ALONE, settings }), isRequiring });
   security.follow(replica);
   const copy = new StateCopy();
-  const gate = { adminFrom, clock, logger, security, keys: CLUSTER_KEYS, onEvent: () => {} };
+  const gate = {
+    adminFrom,
+    clock,
+    logger,
+    security,
+    keys: new KeyRing([CLUSTER_KEYS]),
+    onEvent: () => {},
+  };
   const onEnd = (why: string) => onBug(new Error(`${nodeId} is told to end: ${why}`));
   return {
     options,

@@ -67,6 +67,8 @@ export const LITE_LIMITS = {
 export const USER_LIMITS = {
   /** Every node keeps all users in memory. */
   userCountMax: 10_000,
+  /** Users whose secrets one entry encrypts again. */
+  usersPerResealMax: 100,
   /** An uncached decision reads all rules of the user. */
   rulesPerUserMax: 1_000,
   sourcesPerRuleMax: 16,

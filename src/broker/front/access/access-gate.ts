@@ -36,6 +36,7 @@ import type { BrokerMachines } from './broker-machines.ts';
 import { CurrentRules, type Purpose, purposeOf } from './current-rules.ts';
 import { Enforcement, type EnforcementOptions, isOperation } from './enforcement.ts';
 import { type Lookup, touchedBy } from './indirect-needs.ts';
+import { KeyUses } from './key-uses.ts';
 import { Permissions } from './permissions.ts';
 import type { AccessEvent } from './refusal-log.ts';
 import { RefusalPacer } from './refusal-pacer.ts';
@@ -53,6 +54,7 @@ interface AuthorizedOptions<T> {
 export class AccessGate {
   readonly pacer = new RefusalPacer();
   readonly audit: AccessAudit;
+  readonly keyUses: KeyUses;
   readonly #options: AccessGateOptions;
   readonly #authenticator: Authenticator;
   readonly #permissions: Permissions;
@@ -69,9 +71,12 @@ export class AccessGate {
     this.#enforcement = new Enforcement(options, this.#permissions);
     this.audit = new AccessAudit(options, () => this.mode !== 'off');
     this.#rules = new CurrentRules(clock);
-    options.state.access.watch?.(() => {
+    this.keyUses = new KeyUses(options);
+    const recheckAll = (): void => {
       for (const recheck of this.#rechecks) recheck();
-    });
+    };
+    options.state.access.watch?.(recheckAll);
+    options.keys?.onChange(recheckAll);
   }
 
   get isOn(): boolean {
@@ -86,11 +91,6 @@ export class AccessGate {
   /** null: the node has no cluster key. */
   get keys(): AccessGateOptions['keys'] {
     return this.#options.keys;
-  }
-
-  /** null: registrations with name servers are not signed. */
-  get registrationKey(): Uint8Array | null {
-    return this.#options.keys?.registration ?? null;
   }
 
   oldSecretUses(): readonly OldSecretUse[] {
@@ -140,7 +140,11 @@ export class AccessGate {
    * @throws BrokerError unauthenticated, forbidden, or timeout while this node's copy is not known to be current
    */
   require(principal: Principal, needs: Needs, request: Named, purpose: Purpose = 'any'): void {
-    if (principal.kind === 'node' || needs === 'anybody') return;
+    if (needs === 'anybody') return;
+    if (principal.kind === 'node') {
+      if (this.#authenticator.hasLostKey(principal)) throw brokerError('keyRetired');
+      return;
+    }
     this.requireCurrent(principal, needs, purpose);
     this.#enforce(principal, needs, request);
   }
@@ -157,7 +161,11 @@ export class AccessGate {
     request: Named,
     purpose: Purpose,
   ): Principal | Promise<Principal> {
-    if (principal.kind === 'node' || needs === 'anybody') return principal;
+    if (needs === 'anybody') return principal;
+    if (principal.kind === 'node') {
+      this.require(principal, needs, request);
+      return principal;
+    }
     const needsRights = this.#needsUserRights(principal, needs);
     const isChange =
       needsRights && (purpose === 'any' || purpose === 'rejoin') && isOperation(needs);
@@ -209,6 +217,22 @@ export class AccessGate {
       if (refusal === null) return;
       this.#rechecks.delete(recheck);
       onRevoked(this.#isCovered(principal, needs, 'any') ? refusal : this.#rules.tryAgain());
+    };
+    this.#rechecks.add(recheck);
+    return () => this.#rechecks.delete(recheck);
+  }
+
+  /**
+   * Watches a stream whose caller is identified only once: calls `onLost` when a rotation removes the caller's cluster key.
+   *
+   * @returns a function that ends the watch
+   */
+  watchKey(principal: Principal, onLost: (refusal: BrokerError) => void): () => void {
+    if (principal.kind === 'nobody' || principal.keyId === undefined) return () => undefined;
+    const recheck = (): void => {
+      if (!this.#authenticator.hasLostKey(principal)) return;
+      this.#rechecks.delete(recheck);
+      onLost(brokerError('keyRetired'));
     };
     this.#rechecks.add(recheck);
     return () => this.#rechecks.delete(recheck);

@@ -5,14 +5,10 @@ import type { Clock } from '../../../io/clock.ts';
 import { type Worded, worded } from '../../../protocol/failures/reasons.ts';
 import type { OldSecretUse } from '../../../protocol/requests/access.ts';
 import { type AccessToken, isGenuine } from '../../../protocol/security/access-token.ts';
-import {
-  type ClusterKeys,
-  KEY_USER,
-  NODE_USER,
-  type Signature,
-} from '../../../protocol/security/signature.ts';
+import type { KeyRing } from '../../../protocol/security/key-ring.ts';
+import { KEY_USER, NODE_USER, type Signature } from '../../../protocol/security/signature.ts';
 import { quoted } from '../../common/names.ts';
-import { openSecret } from '../../common/secret-seal.ts';
+import { isSameSecret, openSecret } from '../../common/secret-seal.ts';
 import { type User, type UsersView, validOldSecrets } from '../../common/views.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
 
@@ -50,7 +46,12 @@ interface Origin {
   readonly isPortOpen?: boolean;
 }
 
-export interface UserPrincipal extends Origin {
+interface Keyed {
+  /** The cluster key that the caller has proved, or that has signed its token. The identity ends when that key goes. */
+  readonly keyId?: string;
+}
+
+export interface UserPrincipal extends Origin, Keyed {
   readonly kind: 'user';
   readonly name: string;
   /** The secret that was proved. Streams and sessions lose their identity when it is no longer valid. */
@@ -60,7 +61,7 @@ export interface UserPrincipal extends Origin {
 }
 
 /** The caller of a request. `nobody` has no credentials, or invalid ones. */
-export type Principal = Unidentified | UserPrincipal | { readonly kind: 'node' };
+export type Principal = Unidentified | UserPrincipal | ({ readonly kind: 'node' } & Keyed);
 
 interface Unidentified extends Origin {
   readonly kind: 'nobody';
@@ -77,7 +78,7 @@ export interface AuthenticatorOptions {
   readonly state: { readonly access: UsersView };
   readonly clock: Pick<Clock, 'wallMs'>;
   /** null: the node has no cluster key. */
-  readonly keys: ClusterKeys | null;
+  readonly keys: KeyRing | null;
   /** Mutual TLS: the cluster key alone does not identify a node. */
   readonly requiresNodeCertificate?: boolean;
 }
@@ -89,15 +90,27 @@ const NODE: Principal = { kind: 'node' };
 
 export class Authenticator {
   readonly #options: AuthenticatorOptions;
-  readonly #clusterSecrets: ReadonlyMap<string, KeyObject>;
+  #clusterSecrets: readonly { user: string; keyId: string; secret: KeyObject }[] = [];
   /** A changed user is a new object, so stale entries are never found. */
-  readonly #secrets = new WeakMap<User, Map<string, KeyObject | null>>();
+  #secrets = new WeakMap<User, Map<string, KeyObject | null>>();
   readonly #uses = new OldSecretUses();
 
   constructor(options: AuthenticatorOptions) {
     this.#options = options;
-    const derived = options.keys === null ? [] : [options.keys.node, options.keys.operator];
-    this.#clusterSecrets = new Map(derived.map(({ user, secret }) => [user, keyOf(secret)]));
+    this.#takeKeys();
+    options.keys?.onChange(() => this.#takeKeys());
+  }
+
+  #takeKeys(): void {
+    this.#secrets = new WeakMap();
+    this.#clusterSecrets = (this.#options.keys?.all ?? []).flatMap(({ id, node, operator }) =>
+      [node, operator].map(({ user, secret }) => ({ user, keyId: id, secret: keyOf(secret) })),
+    );
+  }
+
+  /** Whether the caller's identity rests on a cluster key that a rotation has removed since. */
+  hasLostKey({ keyId }: Keyed): boolean {
+    return keyId !== undefined && this.#options.keys?.has(keyId) !== true;
   }
 
   /** A signature or token takes precedence over a user certificate. @param peer `ip:port` */
@@ -116,9 +129,9 @@ export class Authenticator {
 
   /** Whether this is the user's current secret, or a rotated one that has not expired. */
   isValid(user: User, sealedSecret: string): boolean {
-    if (sealedSecret === user.sealedSecret) return true;
+    if (isSameSecret(sealedSecret, user.sealedSecret)) return true;
     const valid = validOldSecrets(user, this.#options.clock.wallMs());
-    return valid.some((old) => old.sealedSecret === sealedSecret);
+    return valid.some((old) => isSameSecret(old.sealedSecret, sealedSecret));
   }
 
   oldSecretUses(): readonly OldSecretUse[] {
@@ -129,13 +142,14 @@ export class Authenticator {
   }
 
   #byClusterKey(signature: Signature, from: string): Principal {
-    const secret = this.#clusterSecrets.get(signature.user);
-    if (secret === undefined || !signature.isMadeWith(secret))
-      return { kind: 'nobody', from, why: worded('otherClusterKey') };
-    if (signature.user === KEY_USER) return { kind: 'user', name: KEY_USER, from };
+    const keyId = this.#clusterSecrets.find(
+      ({ user, secret }) => user === signature.user && signature.isMadeWith(secret),
+    )?.keyId;
+    if (keyId === undefined) return { kind: 'nobody', from, why: worded('otherClusterKey') };
+    if (signature.user === KEY_USER) return { kind: 'user', name: KEY_USER, from, keyId };
     return this.#options.requiresNodeCertificate === true
       ? { kind: 'nobody', from, why: worded('noNodeCertificate') }
-      : NODE;
+      : { kind: 'node', keyId };
   }
 
   #bySignature(signature: Signature, from: string): Unidentified | UserPrincipal {
@@ -146,10 +160,10 @@ export class Authenticator {
   }
 
   #byToken(token: AccessToken, from: string): Unidentified | UserPrincipal {
-    const { keys } = this.#options;
-    const isSigned = (secret: KeyObject) => keys !== null && isGenuine(token, keys.token, secret);
-    const proved = this.#prove(token.user, from, isSigned);
-    if (proved !== null) return { ...proved, expiresAtMs: token.expiresAtMs };
+    for (const { id: keyId, token: key } of this.#options.keys?.all ?? []) {
+      const proved = this.#prove(token.user, from, (secret) => isGenuine(token, key, secret));
+      if (proved !== null) return { ...proved, keyId, expiresAtMs: token.expiresAtMs };
+    }
     const why = worded('tokenInvalid');
     return { kind: 'nobody', from, why, identifyAgain: () => this.#byToken(token, from) };
   }
@@ -180,7 +194,7 @@ export class Authenticator {
     const opened = this.#secrets.get(user) ?? new Map<string, KeyObject | null>();
     const known = opened.get(sealedSecret);
     if (known !== undefined) return known;
-    const secret = openSecret(keys.seal, user.user, sealedSecret);
+    const secret = openSecret(keys.sealKeys, user.user, sealedSecret);
     const key = secret === null ? null : keyOf(secret);
     this.#secrets.set(user, opened.set(sealedSecret, key));
     return key;

@@ -21,6 +21,7 @@ const WITHOUT_LEADER: readonly BrokerRequest['kind'][] = [
   'catalogueState',
   'auditSearch',
   'accessReport',
+  'keyReport',
   'groupLags',
   'lagHistory',
   'trafficHistory',

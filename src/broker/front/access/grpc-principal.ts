@@ -1,6 +1,6 @@
 /** Identifies the caller of a gRPC call. RocketMQ 5 clients, nodes and the command line put their signature in its metadata. */
 
-import type { Metadata } from '@grpc/grpc-js';
+import { type Metadata, status } from '@grpc/grpc-js';
 import { type CertificateIdentity, identityInMetadata } from '../../../io/certificate-identity.ts';
 import { type Worded, worded } from '../../../protocol/failures/reasons.ts';
 import type { ReplyOf } from '../../../protocol/requests/call-codec.ts';
@@ -39,6 +39,20 @@ export function claimOf(metadata: { get(name: string): readonly unknown[] }): Cl
 export function principalOfCall(gate: AccessGate, call: SignedCall): Principal {
   const { proof, certificate } = claimOf(call.metadata);
   return gate.principalOf(proof, call.getPeer(), certificate);
+}
+
+interface OpenCall {
+  on(event: 'cancelled', listener: () => void): unknown;
+  emit(event: 'error', status: { readonly code: number; readonly details: string }): unknown;
+}
+
+/** Breaks the call off when a rotation removes its caller's cluster key. A caller that has the new one connects again. */
+export function endWithKey(gate: AccessGate, principal: Principal, call: OpenCall): void {
+  const unwatch = gate.watchKey(principal, ({ message: details }) => {
+    call.emit('error', { code: status.UNAVAILABLE, details });
+  });
+  // grpc-js emits this event at the end of answered calls too.
+  call.on('cancelled', unwatch);
 }
 
 interface AuthorizedCall {

@@ -45,6 +45,7 @@ export class Permissions {
       return new BrokerError('unauthenticated', principal.why.message, {
         reason: principal.why.reason,
       });
+    if (this.#authenticator.hasLostKey(principal)) return brokerError('keyRetired');
     if (principal.name === KEY_USER) return null;
     const user = this.#options.state.access.user(principal.name);
     if (user === null && this.#options.state.access.isEmpty?.()) return brokerError('noUsersYet');

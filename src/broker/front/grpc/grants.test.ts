@@ -3,6 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { aMessage, codeOfAnswer, GROUP, TOPIC } from '../../../../test/grpc/requests.ts';
 import { setUp } from '../../../../test/grpc/set-up.ts';
 import { ALL_ACTIONS, RESOURCE_NUMBERS } from '../../../protocol/security/access.ts';
+import { KeyRing } from '../../../protocol/security/key-ring.ts';
 import { clusterKeysOf, signedHeaders } from '../../../protocol/security/signature.ts';
 import { sealSecret } from '../../common/secret-seal.ts';
 import type { User } from '../../common/views.ts';
@@ -29,7 +30,7 @@ async function granted(t: TestContext) {
   const world = { user: USER as User | null, wallMs: 0, monotonicMs: 0 };
   const access = new AccessGate({
     mode: 'enforce',
-    keys,
+    keys: new KeyRing([keys]),
     state: { access: { user: () => world.user } },
     clock: { wallMs: () => world.wallMs, monotonicMs: () => world.monotonicMs },
     onEvent: () => {},

@@ -28,7 +28,12 @@ import { type AccessGate, openGate, type Principal } from '../access/access-gate
 import { signedBy } from '../access/actor.ts';
 import { purposeOf } from '../access/current-rules.ts';
 import { isOperation } from '../access/enforcement.ts';
-import { authorizedReply, principalOfCall, type SignedCall } from '../access/grpc-principal.ts';
+import {
+  authorizedReply,
+  endWithKey,
+  principalOfCall,
+  type SignedCall,
+} from '../access/grpc-principal.ts';
 import type { Lookup } from '../access/indirect-needs.ts';
 import { type Within, whileAuthorized } from '../access/while-authorized.ts';
 import { chargedTo } from '../quota-gate.ts';
@@ -66,7 +71,10 @@ export function brokerService(gateway: Answerer, gate: AccessGate = openGate()):
             callback(null, reply);
           });
       },
-      calls: (stream: InboundStream) => answerStream(behind(gate, stream, gateway), stream),
+      calls: (stream: InboundStream) => {
+        endWithKey(gate, principalOfCall(gate, stream), stream);
+        answerStream(behind(gate, stream, gateway), stream);
+      },
     },
   };
 }
@@ -88,6 +96,8 @@ function behind(gate: AccessGate, call: SignedCall, gateway: Answerer): Answerer
         // A stream can be opened before this node has the user.
         if (principal.kind === 'nobody' && caller.kind === 'user')
           principal = principalOfCall(gate, call);
+        if (request.kind === 'archiveReport' && request.archiver !== '' && caller.kind === 'user')
+          gate.keyUses.noteArchiver(caller.keyId);
         const own = { ...asked, request: chargedTo(caller, signedBy(caller, request)) };
         const answer = ({ authorizedUsers, signal }: Within) =>
           gateway.answer(authorizedUsers === undefined ? own : { ...own, authorizedUsers }, signal);

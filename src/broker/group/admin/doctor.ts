@@ -30,6 +30,7 @@ import {
   silenceOf,
 } from './plan/check-builder.ts';
 import { twoCopiesCheck } from './plan/copy-checks.ts';
+import { keyCheck } from './plan/key-check.ts';
 import { type LeaderClock, nodeChecks, skewCheck } from './plan/node-checks.ts';
 import { arithmeticOf, arithmeticPhrase } from './plan/quorum-arithmetic.ts';
 import { sameSecurityCheck } from './plan/requirement.ts';
@@ -93,7 +94,6 @@ export function examine(
     ),
     ...(archive ? [archiveCheck(archive)] : []),
   ];
-  const ofCertificates = certificateCheck(healths);
   const settingsCheck = sameSettingsCheck(healths);
   const repeatsCheck = classicRepeatsCheck(healths, settings);
   return {
@@ -101,9 +101,8 @@ export function examine(
     ...(preparations.length > 0 && { preparations: { checks: preparations } }),
     ...(repeatsCheck && { repeatsCheck }),
     ...(settingsCheck && { settingsCheck }),
-    ...(ofCertificates && { certificateCheck: ofCertificates }),
     ...(ofSites.length > 0 && { sites: { checks: ofSites } }),
-    securityCheck: sameSecurityCheck(healths),
+    ...securityChecks(healths, leader.nowMs),
     ...(ofHistory.length > 0 && { history: { checks: ofHistory } }),
     capacity: { checks: usages.map(capacityCheck) },
     consumerChecks: [
@@ -123,6 +122,15 @@ export function examine(
       ...healths.flatMap((health) => nodeChecks(health, leader.nowMs)),
       ...members.flatMap((member) => skewCheck(member, leader)),
     ],
+  };
+}
+
+function securityChecks(healths: readonly NodeHealth[], nowMs: number) {
+  const [ofCertificates, ofKey] = [certificateCheck(healths), keyCheck(healths, nowMs)];
+  return {
+    securityCheck: sameSecurityCheck(healths),
+    ...(ofCertificates && { certificateCheck: ofCertificates }),
+    ...(ofKey && { keyCheck: ofKey }),
   };
 }
 

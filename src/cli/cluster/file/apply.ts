@@ -20,6 +20,7 @@ import { ClusterAccess } from './cluster-access.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import { type Drift, driftOf } from './drift.ts';
 import { Folders, type Founding } from './folders.ts';
+import { withKeyStep } from './key-step.ts';
 import { notesOf, survivalOf } from './machine-notes.ts';
 import type { Step } from './member-steps.ts';
 import { isDegraded, outagesOf } from './outages.ts';
@@ -100,8 +101,9 @@ async function apply(
   const all = new Folders(directory, file, invocation.environment);
   const founding = foundingOf(file, seen, all, access);
   const prunes = options.prune === true;
-  const drift = driftOf(file, seen, founding.groups, prunes);
   const folders = founding.isNew || directory.exists ? all : null;
+  const ofServers = driftOf(file, seen, founding.groups, prunes);
+  const drift = withKeyStep(ofServers, file, folders?.directory, invocation.environment.files);
   const wordsOf = (step: Step) => [
     ...step.words,
     ...flagsOf(step, options, folders, file, founding),
@@ -261,6 +263,7 @@ function flagsOf(
     case 'rule':
       return [...allowed, '--yes'];
     case 'retirement':
+    case 'key':
       return ['--yes'];
     case 'cancellation':
     case 'topic':
@@ -326,7 +329,8 @@ async function confirm(
   { yes }: ApplyOptions,
 ): Promise<void> {
   const isWeighty = ({ kind }: Step) =>
-    ['removal', 'retirement', 'topicLoss'].includes(kind) || (kind === 'rule' && !founding.isNew);
+    ['removal', 'retirement', 'topicLoss', 'key'].includes(kind) ||
+    (kind === 'rule' && !founding.isNew);
   if (!steps.some(isWeighty)) return;
   const destruction = {
     what: 'cluster apply',

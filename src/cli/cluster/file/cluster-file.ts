@@ -37,6 +37,8 @@ export interface ClusterFile {
   readonly groups: readonly FileGroup[];
   /** The machine that writes the archive of the setting `archive`. */
   readonly archiver?: { readonly host: string; readonly url: string } | undefined;
+  /** The cluster key is rotated if it is of an earlier generation. */
+  readonly keyGeneration?: { readonly value: number; readonly line: number } | undefined;
   /** Values have the form that the log stores. */
   readonly settings: readonly {
     readonly key: SettingKey;

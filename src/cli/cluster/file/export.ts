@@ -52,7 +52,9 @@ async function exportCluster(
   const text =
     clusterFileText(describe(groups, nameServers), keptLine(before, 'data-dir'), [
       ...retired.keys(),
-    ]) + keptLine(before, 'archiver');
+    ]) +
+    keptLine(before, 'archiver') +
+    keptLine(before, 'key-generation');
   for (const { name, report } of groups) {
     const learners = report.members.filter(
       ({ role, isStandby }) => role === 'learner' && !isStandby,
@@ -131,7 +133,10 @@ function describeGroup({ name, policy, registered, report }: RunningGroup): File
 }
 
 /** Brokers do not report where new machines keep their data, or where the archiver runs, so the former file's line stays. */
-export function keptLine(before: string | null, key: 'data-dir' | 'archiver'): string {
+export function keptLine(
+  before: string | null,
+  key: 'data-dir' | 'archiver' | 'key-generation',
+): string {
   const line = new RegExp(`^\\uFEFF?(${key}:.*)`, 'm').exec(before ?? '')?.[1];
   return line === undefined ? '' : `${line}\n`;
 }

@@ -11,7 +11,7 @@ export interface Step {
   readonly words: readonly string[];
   /** What must happen first; null if the step can run now. */
   readonly awaits: string | null;
-  /** A `change` step takes the options of a membership change. `removal`, `rule`, `retirement` and `topicLoss` need confirmation. */
+  /** A `change` step takes the options of a membership change. `removal`, `rule`, `retirement`, `topicLoss` and `key` need confirmation. */
   readonly kind:
     | 'change'
     | 'removal'
@@ -20,7 +20,8 @@ export interface Step {
     | 'cancellation'
     | 'setting'
     | 'topic'
-    | 'topicLoss';
+    | 'topicLoss'
+    | 'key';
   /** Explains the step in the plan. */
   readonly remark?: string;
   /** The node for which the step writes a folder. */

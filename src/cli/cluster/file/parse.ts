@@ -16,6 +16,7 @@ import {
   SITE_KINDS,
 } from '../../../protocol/requests/sites.ts';
 import { ipOf } from '../../../protocol/security/address-range.ts';
+import { KEY_GENERATION_MAX } from '../../../protocol/security/key-file.ts';
 import { isDataDir } from '../../production/bootstrap.ts';
 import { countedGroups } from '../../production/counted-groups.ts';
 import { STATE_DIRECTORY } from '../../production/units.ts';
@@ -45,6 +46,7 @@ const KEYS = [
   'settings',
   'topics',
   'archiver',
+  'key-generation',
 ] as const;
 
 /** Locations by host, or by host and port. */
@@ -85,7 +87,15 @@ function fileOf(top: Part, retired: readonly string[]): ClusterFile {
     settings,
     topics: parseTopics(parts.topics),
     archiver: archiverOf(parts.archiver, settings),
+    ...keyGenerationOf(parts['key-generation']),
   };
+}
+
+function keyGenerationOf(part: Part): Pick<ClusterFile, 'keyGeneration'> {
+  const value = optional(part, `a number from 1 to ${KEY_GENERATION_MAX}`, (text) =>
+    /^[1-9]\d*$/.test(text) && Number(text) <= KEY_GENERATION_MAX ? Number(text) : undefined,
+  );
+  return value === undefined ? {} : { keyGeneration: { value, line: part.line } };
 }
 
 function archiverOf(part: Part, settings: ClusterFile['settings']): ClusterFile['archiver'] {

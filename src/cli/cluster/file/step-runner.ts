@@ -12,6 +12,7 @@ import type { ClusterAccess } from './cluster-access.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import { type Drift, driftOf } from './drift.ts';
 import { type Folders, type Founding, NO_FOUNDING } from './folders.ts';
+import { withKeyStep } from './key-step.ts';
 import { NO_NOTES, notesOf } from './machine-notes.ts';
 import { addStep, type Step } from './member-steps.ts';
 import { isDegraded, outagesOf } from './outages.ts';
@@ -55,13 +56,14 @@ export class StepRunner {
   /** @param waitMs null: the run ends when no step can run now */
   async run(first: Survey, waitMs: number | null): Promise<number> {
     const { access, file, folders, invocation, path, prunes } = this.#job;
-    const { clock } = invocation.environment;
+    const { clock, files } = invocation.environment;
     const deadlineAtMs = clock.monotonicMs() + (waitMs ?? 0);
     this.#deadlineAtMs = waitMs === null ? null : deadlineAtMs;
     let said = '';
     let outageCount = 0;
     for (let seen = first; ; seen = await access.with(survey)) {
-      const drift = driftOf(file, seen, this.#founding.groups, prunes);
+      const ofServers = driftOf(file, seen, this.#founding.groups, prunes);
+      const drift = withKeyStep(ofServers, file, this.#job.folders?.directory, files);
       if (drift.problems.length > 0) throw problemsError(path, CLI_EXIT.conflict, drift.problems);
       const exit = await this.#advance(drift);
       if (exit === CLI_EXIT.ok) continue;
@@ -135,7 +137,7 @@ export class StepRunner {
 
   /** A step waits no longer than `apply` itself. */
   #waitFlags({ kind, words }: Step): readonly string[] {
-    if (kind !== 'retirement' && words[0] !== 'member') return [];
+    if (kind !== 'retirement' && kind !== 'key' && words[0] !== 'member') return [];
     if (this.#deadlineAtMs === null) return ['--no-wait'];
     const leftMs = this.#deadlineAtMs - this.#job.invocation.environment.clock.monotonicMs();
     return ['--wait', `${Math.max(1, Math.floor(leftMs))}ms`];

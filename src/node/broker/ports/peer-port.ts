@@ -9,7 +9,7 @@ import { MIB } from '../../../base/sizes.ts';
 import type { Gateway } from '../../../broker/cluster/gateway.ts';
 import { BrokerError } from '../../../broker/common/broker-api.ts';
 import type { AccessGate } from '../../../broker/front/access/access-gate.ts';
-import { principalOfCall } from '../../../broker/front/access/grpc-principal.ts';
+import { endWithKey, principalOfCall } from '../../../broker/front/access/grpc-principal.ts';
 import { adminService } from '../../../broker/front/native/admin-service.ts';
 import { brokerService } from '../../../broker/front/native/broker-service.ts';
 import type { Admin } from '../../../broker/group/admin/admin.ts';
@@ -87,6 +87,7 @@ export function forNodes(
         if (isForOperators)
           access.requireBulkRead(await access.onRaftPort(principal, FIRST_LEVEL), { kind: path });
         else access.requireNode(principal, { kind: path });
+        if (!call.cancelled) endWithKey(access, principal, call);
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;
         const code = error.code === 'timeout' ? status.UNAVAILABLE : status.PERMISSION_DENIED;

@@ -22,8 +22,8 @@ import { parseAddressRange } from '../../../protocol/security/address-range.ts';
 import { signedHeaders } from '../../../protocol/security/signature.ts';
 import { searchAuditTrail } from '../../../store/offline/inspect/audit-search.ts';
 import { exitWith } from '../../process/exit.ts';
+import type { KeyWatcher } from '../../process/key-watcher.ts';
 import type { Logger } from '../../process/logger.ts';
-import { readClusterKeys } from '../../process/server-settings.ts';
 import type { BrokerOptions } from '../broker-options.ts';
 import { AuditTrail } from './audit-trail.ts';
 
@@ -40,14 +40,14 @@ interface AccessTools {
   readonly security: Pick<NodeSecurity, 'inForce' | 'refusal'>;
 }
 
-/** Call this before the first connection. @throws FatalError when the key cannot be used */
+/** Call this before the first connection. @param keyFile null: the node has no cluster key */
 export function openNodeAccess(
   options: Pick<BrokerOptions, 'access' | 'directory' | Port>,
+  keyFile: KeyWatcher | null,
   { clock, logger, security }: AccessTools,
 ): NodeAccess {
-  const { keyPath } = options.access;
-  const keys = keyPath === null ? null : readClusterKeys(keyPath);
-  if (keys !== null) setNodeSigner(() => signedHeaders(keys.node, clock.wallMs()));
+  const keys = keyFile?.ring ?? null;
+  if (keys !== null) setNodeSigner(() => signedHeaders(keys.inUse.node, clock.wallMs()));
   const { directory } = options;
   const disk = new NodeDisk();
   const trail = new AuditTrail({ directory, disk, clock, onFail: exitForAudit });
@@ -66,7 +66,10 @@ export function openNodeAccess(
         adminFrom: options.access.adminFrom,
         searchAudit: (query) => searchAuditTrail(disk, directory, query).catch(reportUnreadable),
       }),
-    close: () => trail.close(),
+    close: () => {
+      keyFile?.close();
+      return trail.close();
+    },
   };
 }
 

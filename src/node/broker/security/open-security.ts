@@ -1,32 +1,34 @@
 /** Keeps the security that the group requires in step between the settings, the data directory and the log. */
-import { createHash } from 'node:crypto';
 import { NodeSecurity } from '../../../broker/front/access/node-security.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { NodeDisk } from '../../../io/node/disk/node-disk.ts';
 import { type Requirement, securityText } from '../../../protocol/requests/security.ts';
 import { exitWith } from '../../process/exit.ts';
+import type { KeyWatcher } from '../../process/key-watcher.ts';
 import type { Logger } from '../../process/logger.ts';
 import type { NodeTls } from '../../process/node-tls.ts';
-import { readClusterKeys } from '../../process/server-settings.ts';
 import type { AskedOptions } from '../broker-options.ts';
 import { notedRequirement, noteRequirement } from './requirement-note.ts';
 
-/** Enough to tell keys apart. */
-const KEY_ID_DIGITS = 8;
 /** Leaves time for the reply to the change itself, which may still use plain text. */
 const PLAIN_TEXT_GRACE_MS = 2_000;
 
 export interface SecurityTools {
   readonly tls: NodeTls;
+  readonly keyFile: KeyWatcher | null;
   readonly clock: Clock;
 }
 
-export function openSecurity(asked: AskedOptions, { tls, clock }: SecurityTools): NodeSecurity {
-  const { mode: accessMode, keyPath, isRequiring } = asked.access;
+export function openSecurity(
+  asked: AskedOptions,
+  { tls, keyFile, clock }: SecurityTools,
+): NodeSecurity {
+  const { mode: accessMode, isRequiring } = asked.access;
   const settings = { accessMode, tlsMode: asked.tls.mode, tlsClientAuth: asked.tls.clientAuth };
-  const keyId = keyPath === null ? '' : keyIdOf(readClusterKeys(keyPath).registration);
+  const ofKeys = () =>
+    keyFile === null ? { keyId: '' } : { keyId: keyFile.ring.inUse.id, keyFile: keyFile.report() };
   const security = new NodeSecurity({
-    own: () => ({ settings, keyId, ...tls.means() }),
+    own: () => ({ settings, ...ofKeys(), ...tls.means() }),
     isRequiring,
   });
   security.onChange(() => {
@@ -62,8 +64,4 @@ export async function keepRequirement(
 
 function isSame(a: Requirement, b: Requirement): boolean {
   return a.version === b.version && securityText(a) === securityText(b);
-}
-
-function keyIdOf(key: Uint8Array): string {
-  return createHash('sha256').update('key id').update(key).digest('hex').slice(0, KEY_ID_DIGITS);
 }

@@ -161,6 +161,6 @@ type WithoutHold = Listed<`
   queueLock queueReset queueSeal quotaPut readerPut redeliver resendAdvance retirementPut sentBack settingPut
   spanRelease spanReset standbyMarksPut subscriptionPut termRunsPut topicDelete topicExpiryPut topicKeepPut
   topicLeave topicMaxRetentionPut topicMoveEnd topicMovePut topicPurge topicPut topicRetentionPut
-  topicTypesPut userDelete userPut userSecretPut userSecretRotate
+  topicTypesPut userDelete userPut userSecretPut userSecretReseal userSecretRotate
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut
 `>;

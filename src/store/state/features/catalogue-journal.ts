@@ -54,6 +54,7 @@ export function touchOf(tables: Tables, command: Command): Touch | null {
     case 'userPut':
       return touch('enters', itemKey('user', command.user));
     case 'userSecretPut':
+    case 'userSecretReseal':
     case 'userSecretRotate':
     case 'accessRulePut':
     case 'accessRuleTake':

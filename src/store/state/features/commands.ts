@@ -6,6 +6,7 @@ import {
   userDelete,
   userPut,
   userSecretPut,
+  userSecretReseal,
   userSecretRotate,
 } from './access/commands.ts';
 import { sentBack } from './account/commands.ts';
@@ -141,6 +142,7 @@ const DECLARATIONS = [
   resendAdvance,
   userPut,
   userSecretPut,
+  userSecretReseal,
   userSecretRotate,
   userDelete,
   accessRulePut,

@@ -40,7 +40,7 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
   {
     level: 6,
     version: '0.6.0',
-    brings: 'properties that do not count for a once key',
+    brings: 'rotation of the cluster key; properties that do not count for a once key',
   },
 ];
 

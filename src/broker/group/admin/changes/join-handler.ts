@@ -8,7 +8,7 @@ import { unreachable } from '../../../../base/assert.ts';
 import { AdminError, type JoinGrant, type JoinRequest } from '../../../../protocol/admin/admin.ts';
 import { worded } from '../../../../protocol/failures/reasons.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
-import { securityText, shortfallOf } from '../../../../protocol/requests/security.ts';
+import { hasKeysOf, securityText, shortfallOf } from '../../../../protocol/requests/security.ts';
 import {
   contradicts,
   type Location,
@@ -125,7 +125,7 @@ export class JoinHandler {
     const shortfall = shortfallOf(security, own.required);
     if (shortfall !== null)
       throw refusal(`${requires}, and ${shortfall}. Start ${nodeId} with them.`);
-    if (own.required.accessMode !== 'off' && security.keyId !== own.keyId)
+    if (own.required.accessMode !== 'off' && !hasKeysOf(security, own))
       throw refusal(
         `${requires}, and ${nodeId} has a different cluster key in its access-key-file.`,
       );

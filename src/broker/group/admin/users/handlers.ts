@@ -1,9 +1,10 @@
 /** The requests about users and their rules. */
 
 import { clusterNameOf } from '../../../../base/cluster-name.ts';
-import type { ClusterKeys } from '../../../../protocol/security/signature.ts';
+import type { KeyRing } from '../../../../protocol/security/key-ring.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
+import { resealSecrets } from './reseal.ts';
 import { Users } from './users.ts';
 
 type Kind =
@@ -11,11 +12,12 @@ type Kind =
   | 'userDelete'
   | 'userList'
   | 'userToken'
+  | 'secretsReseal'
   | 'accessPut'
   | 'accessTake'
   | 'accessExplain';
 
-export function accessHandlers(context: GroupContext, keys: ClusterKeys | null): Handlers<Kind> {
+export function accessHandlers(context: GroupContext, keys: KeyRing | null): Handlers<Kind> {
   const users = new Users(context, keys, clusterNameOf(context.replica.status().clusterId));
   return {
     userChange: read(async (request) => ({ kind: 'user', user: await users.change(request) })),
@@ -27,6 +29,10 @@ export function accessHandlers(context: GroupContext, keys: ClusterKeys | null):
     userToken: read(({ user, validForMs }) => ({
       kind: 'userToken',
       ...users.token(user, validForMs),
+    })),
+    secretsReseal: read(async (request) => ({
+      kind: 'secretsResealed',
+      count: await resealSecrets(context, keys, request),
     })),
     accessPut: read(async (request) => ({ kind: 'user', user: await users.put(request) })),
     accessTake: read(async (request) => ({ kind: 'user', user: await users.take(request) })),

@@ -14,7 +14,7 @@ import {
 } from '../../../../protocol/security/access.ts';
 import { createToken, TOKEN_VALIDITY_MS_MAX } from '../../../../protocol/security/access-token.ts';
 import { parseAddressRange } from '../../../../protocol/security/address-range.ts';
-import type { ClusterKeys } from '../../../../protocol/security/signature.ts';
+import type { KeyRing } from '../../../../protocol/security/key-ring.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
 import { oldSecrets } from '../../../../store/state/tables/access/access-forms.ts';
 import type { AccessRule, User } from '../../../../store/state/tables/access/access-table.ts';
@@ -39,10 +39,10 @@ import { commandRecord } from '../../core/leader/proposer.ts';
 export class Users {
   readonly #context: GroupContext;
   /** null if this node has no cluster key. */
-  readonly #keys: ClusterKeys | null;
+  readonly #keys: KeyRing | null;
   readonly #clusterId: string;
 
-  constructor(context: GroupContext, keys: ClusterKeys | null, clusterId: string) {
+  constructor(context: GroupContext, keys: KeyRing | null, clusterId: string) {
     this.#context = context;
     this.#keys = keys;
     this.#clusterId = clusterId;
@@ -79,11 +79,11 @@ export class Users {
     }
     const expiresAtMs = time.nowMs() + validForMs;
     const keys = this.#keys;
-    const secret = keys === null ? null : openSecret(keys.seal, user.user, user.sealedSecret);
+    const secret = keys === null ? null : openSecret(keys.sealKeys, user.user, user.sealedSecret);
     if (keys !== null && secret !== null) {
       const secretKey = createSecretKey(Buffer.from(secret, 'utf8'));
       return {
-        token: createToken({ user: user.user, expiresAtMs }, keys.token, secretKey),
+        token: createToken({ user: user.user, expiresAtMs }, keys.inUse.token, secretKey),
         expiresAtMs,
       };
     }
@@ -198,8 +198,8 @@ export class Users {
       if (before?.oldSecrets === undefined) return [];
       return [{ kind: 'userSecretPut', user, sealedSecret: before.sealedSecret }];
     }
-    const { sealKey, sealedSecret } = this.#seal(user, secret);
-    const isSame = before !== null && openSecret(sealKey, user, before.sealedSecret) === secret;
+    const { sealKeys, sealedSecret } = this.#seal(user, secret);
+    const isSame = before !== null && openSecret(sealKeys, user, before.sealedSecret) === secret;
     // Each broker group passes a creation on. A new seal would deny the callers that have just proved the secret.
     // A rotation always seals anew, because that revokes the user's tokens.
     if (isSame && change.mayCreate && !keepOldMs)
@@ -228,9 +228,9 @@ export class Users {
     if (secret.length < min || secret.length > max) {
       throw brokerError('secretLength', { length: secret.length, lengthMin: min, lengthMax: max });
     }
-    const sealKey = this.#keys?.seal ?? null;
-    if (sealKey !== null) return { sealKey, sealedSecret: sealSecret(sealKey, user, secret) };
-    throw brokerError('noClusterKey');
+    if (this.#keys === null) throw brokerError('noClusterKey');
+    const { sealKeys, inUse } = this.#keys;
+    return { sealKeys, sealedSecret: sealSecret(inUse.seal, user, secret) };
   }
 
   #checkRoom(before: User | null): void {

@@ -13,6 +13,7 @@ export function frontHandlers(
     reply: decided((request) => askFront(request)),
     auditSearch: decided((request) => askFront(request)),
     accessReport: decided((request) => askFront(request)),
+    keyReport: decided((request) => askFront(request)),
     frontRelays: decided(async () => ({ kind: 'frontRelays', relays: [] })),
   };
 }

@@ -55,7 +55,7 @@ export interface Copier {
   readonly state: DerivedState;
   readonly here: string;
   readonly nowMs: number;
-  readonly sealKey: Uint8Array | null;
+  readonly sealKeys: readonly Uint8Array[];
 }
 
 export interface Step {
@@ -114,7 +114,7 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   return {
     commands: [...commands, ...storing],
     standing,
-    note: isOverridden ? differenceOf(wanted, item, null) : note,
+    note: isOverridden ? differenceOf(wanted, item, []) : note,
   };
 }
 
@@ -137,7 +137,7 @@ function baselessStep(
 }
 
 function plainStep(copier: Copier, item: CatalogueItem, occasion: Occasion): Step {
-  const { state, sealKey } = copier;
+  const { state, sealKeys } = copier;
   const own = itemOf(state, item.key);
   const row = state.rows(catalogueItems).get(item);
   if (item.id === 0 && own.overrides !== undefined && isAutomaticGroup(state, own)) return step('');
@@ -158,7 +158,7 @@ function plainStep(copier: Copier, item: CatalogueItem, occasion: Occasion): Ste
     row?.id !== item.id
   )
     return { ...taken, commands: [...removalCommands(item.key), ...taken.commands] };
-  const note = exists(own) ? differenceOf(own, item, sealKey) : '';
+  const note = exists(own) ? differenceOf(own, item, sealKeys) : '';
   const isOrdered = occasion === 'settle' || row?.standing === STANDING.same;
   if (item.required !== undefined) {
     const mayLower = isOrdered || row?.standing === STANDING.wanted;
@@ -201,7 +201,7 @@ function absenceStep(row: ItemRow | null, own: CatalogueItem, occasion: Occasion
 }
 
 function topicStep(
-  { state, here, sealKey }: Copier,
+  { state, here, sealKeys }: Copier,
   row: ItemRow | null,
   own: CatalogueItem,
   item: CatalogueItem,
@@ -226,7 +226,7 @@ function topicStep(
   // Any fixed queue may come here, so their number is not a setting that a group can keep.
   const queueCount = Math.max(own.topic.queueCount, placement?.fixedCount ?? 0);
   const kept = { ...own, topic: { ...own.topic, queueCount } };
-  const note = differenceOf(kept, item, sealKey);
+  const note = differenceOf(kept, item, sealKeys);
   if (note === '' || (mayTake && (isUnset || occasion === 'settle'))) return taken;
   return step(STANDING.kept, [...settingCommands(state, kept), ...placing], note);
 }

@@ -49,7 +49,7 @@ const OCCASIONS: Readonly<Record<string, Occasion>> = { new: 'new', used: 'first
 export const HEAD_LOCK = 'catalogue: head';
 
 export interface CopyTools {
-  readonly sealKey: Uint8Array | null;
+  readonly sealKeys: () => readonly Uint8Array[];
   readonly deleteTopic: (topic: string) => Promise<unknown>;
 }
 
@@ -226,7 +226,7 @@ export class Copy {
 
   #stepsOf(page: Items, occasion: Occasion): readonly Taken[] {
     const { state, groupId: here, time } = this.#context;
-    const copier = { state, here, nowMs: time.nowMs(), sealKey: this.#tools.sealKey };
+    const copier = { state, here, nowMs: time.nowMs(), sealKeys: this.#tools.sealKeys() };
     return this.#newsIn(page).map((item) => ({
       ...stepOf(copier, item, occasion),
       key: item.key,

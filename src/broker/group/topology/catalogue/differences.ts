@@ -18,13 +18,13 @@ import { withAbsentSettings } from './overrides.ts';
 type Settings = Readonly<Record<string, unknown>>;
 
 /**
- * @param sealKey one secret has another sealed form in each broker group, so they are compared opened
+ * @param sealKeys one secret has another sealed form in each broker group, so they are compared opened
  * @returns empty if the settings are the same
  */
 export function differenceOf(
   own: CatalogueItem,
   theirs: CatalogueItem,
-  sealKey: Uint8Array | null,
+  sealKeys: readonly Uint8Array[],
 ): string {
   const [here, there] = [settingsOf(own), settingsOf(theirs)];
   const parts = Object.keys(there).flatMap((name) => {
@@ -32,7 +32,7 @@ export function differenceOf(
     return a === b ? [] : [`${wordsOf(name)} ${a} (catalogue: ${b})`];
   });
   if (rulesOf(own) !== rulesOf(theirs)) parts.push('other rules');
-  if (secretOf(own, sealKey) !== secretOf(theirs, sealKey)) parts.push('another secret');
+  if (secretOf(own, sealKeys) !== secretOf(theirs, sealKeys)) parts.push('another secret');
   return parts.join(', ');
 }
 
@@ -50,9 +50,9 @@ function rulesOf({ user }: CatalogueItem): string {
   );
 }
 
-function secretOf({ key, user }: CatalogueItem, sealKey: Uint8Array | null): string {
+function secretOf({ key, user }: CatalogueItem, sealKeys: readonly Uint8Array[]): string {
   const sealed = user?.secrets.at(-1)?.sealedSecret ?? '';
-  return (sealKey && openSecret(sealKey, splitKey(key).name, sealed)) ?? sealed;
+  return openSecret(sealKeys, splitKey(key).name, sealed) ?? sealed;
 }
 
 function textOf(value: unknown): string {

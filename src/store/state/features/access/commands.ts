@@ -1,4 +1,5 @@
 /** Commands that change users and their rules. */
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineCommand } from '../define-command.ts';
@@ -74,6 +75,23 @@ export const userSecretRotate = defineCommand(userSecretRotateFormat, {
     const before = access.user(user);
     if (before !== null) access.rotateSecret(before, sealedSecret, atMs, validUntilMs);
     return { kind: 'userChanged', existed: before !== null };
+  },
+  digest: (words, { existed }) => words.u32(existed ? 113 : 112),
+});
+
+const userSecretResealFormat = commandFormat(
+  'userSecretReseal',
+  116,
+  { user: field(1, text), before: field(2, text), after: field(3, text) },
+  { since: LEVEL_OF.keyRotation },
+);
+
+export const userSecretReseal = defineCommand(userSecretResealFormat, {
+  summary: 'replaces an encrypted secret with its form under another key, if the user still has it',
+  apply: ({ access }, { user, before, after }): UserChangedResult => {
+    const found = access.user(user);
+    if (found !== null) access.resealSecret(found, before, after);
+    return { kind: 'userChanged', existed: found !== null };
   },
   digest: (words, { existed }) => words.u32(existed ? 113 : 112),
 });

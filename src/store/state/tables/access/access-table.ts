@@ -81,6 +81,13 @@ export class AccessTable implements AccessView {
     this.put({ ...user, sealedSecret });
   }
 
+  /** A secret that was replaced or revoked meanwhile does not come back. */
+  resealSecret(user: User, before: string, after: string): void {
+    for (const old of user.oldSecrets ?? [])
+      if (old.sealedSecret === before) this.#oldSecrets.put({ ...old, sealedSecret: after });
+    this.put({ ...user, sealedSecret: user.sealedSecret === before ? after : user.sealedSecret });
+  }
+
   /** Deletes the user and its rules. @returns whether the user existed */
   delete(name: string): boolean {
     const user = this.user(name);
