@@ -45,7 +45,7 @@ async function scenario(owner: Owner, python: string): Promise<void> {
   );
   await consumer.written('stdout', /received/);
   const peers = await run("ss -Htn state established '( dport = 8081 or dport = 14302 )'");
-  const [, delivering] = /(10\.0\.0\.\d):14302/.exec(peers) ?? [];
+  const [, delivering] = /(10\.0\.0\.\d)\]?:14302/.exec(peers) ?? [];
   await run(`ssh ${delivering} systemctl kill mq-raft-brokers.target && touch killed`);
   const { code, stdout } = await consumer.end(LONG_BODY_TIMEOUT_MS);
   equal(code, 0, stdout);

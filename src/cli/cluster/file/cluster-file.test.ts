@@ -340,11 +340,11 @@ test('a count skips retired names, in the file and in its export', () => {
   deepEqual(text.match(/count: \d|broker-.:/g), ['broker-a:', 'count: 3']);
 });
 
-test('a lower count retires its last groups together, and the former count takes that back', () => {
+test('a lower count retires its last groups in turn, and the former count takes that back', () => {
   const seen = running(counted(4));
   deepEqual(stepsOf(counted(2), seen, true), [
     'cluster retire broker-c',
-    'cluster retire broker-d',
+    'cluster retire broker-d (later)',
   ]);
   const groups = seen.groups.map((group, at) => ({ ...group, isLeaving: at === 3 }));
   deepEqual(stepsOf(counted(4), { ...seen, groups }), ['cluster retire broker-d --cancel']);

@@ -74,10 +74,11 @@ export function driftOf(
   }
   changes.steps.push(...topicSteps(file.topics, serving, awaitsGroups));
   const known = [...survey.groups.map(({ name }) => name), ...survey.silent.keys()];
-  const awaits =
-    awaitsGroups ??
-    (changes.steps.length + changes.joining.length === 0 ? null : 'the steps before');
   for (const name of known.filter((each) => file.groups.every((group) => group.name !== each))) {
+    // A broker group cannot begin to retire while another one's topics move to it.
+    const awaits =
+      awaitsGroups ??
+      (changes.steps.length + changes.joining.length === 0 ? null : 'the steps before');
     if (prunes)
       changes.steps.push({ words: ['cluster', 'retire', name], awaits, kind: 'retirement' });
     else changes.kept.push(`broker group ${name}`);

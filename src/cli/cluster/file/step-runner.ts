@@ -108,8 +108,6 @@ export class StepRunner {
     }
     const exit = await this.#announce(drift);
     if (exit !== null || this.#setback !== null) return exit;
-    const begun = await this.#beginRetirements(drift);
-    if (begun !== CLI_EXIT.ok) return begun;
     const step = drift.steps.find(
       (each) => each.awaits === null && !this.#begun.has(commandOf(each)),
     );
@@ -118,21 +116,6 @@ export class StepRunner {
     const outcome = await this.#try([...wordsOf(step), ...this.#waitFlags(step)]);
     if (outcome !== null) this.#begun.add(commandOf(step));
     return outcome === CLI_EXIT.pending ? null : outcome;
-  }
-
-  /** One after the other, each would take queues of the one before, and add its own wait for retries. */
-  async #beginRetirements({ steps }: Drift): Promise<number | null> {
-    const all = steps.filter(({ kind, awaits }) => kind === 'retirement' && awaits === null);
-    if (all.length < 2 || this.#deadlineAtMs === null) return CLI_EXIT.ok;
-    for (const step of all) {
-      const words = [...this.#job.wordsOf(step), '--no-wait'];
-      if (this.#begun.has(commandOf({ words }))) continue;
-      this.#job.invocation.note(`running ${commandOf(step)} --no-wait`);
-      const exit = await this.#try(words);
-      if (exit !== CLI_EXIT.ok) return exit;
-      this.#begun.add(commandOf({ words }));
-    }
-    return CLI_EXIT.ok;
   }
 
   /** A step waits no longer than `apply` itself. */
