@@ -2,14 +2,10 @@
 
 import { AUTO_RENEW } from '../../../src/broker/common/limits/consume.ts';
 import { deliveryKeyOf, isGivenBack } from '../../../src/broker/common/receipt-handle.ts';
-import {
-  deliveriesTo,
-  deliveryOf,
-  type HeldMessage,
-  handleFor,
-} from '../../../src/broker/group/core/messages/in-flight.ts';
+import { deliveryOf, handleFor } from '../../../src/broker/group/core/messages/in-flight.ts';
 import type { ReceiveRequest } from '../../../src/protocol/requests/consume.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
+import type { HeldMessage } from '../../../src/store/state/tables/values.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
 import type { Program } from '../clients/program.ts';
 import { isAt } from '../model/copies.ts';
@@ -53,7 +49,7 @@ function spareNeighbours(stage: Stage, killer: Delivery, program: Program): void
       topic.includes(send.topic) &&
       queueId === place.queueId &&
       log.state.shownQueue(topic, queueId).shown(inFlight.queueOffset) === place.queueOffset;
-    const held = deliveriesTo(log.state, clientId);
+    const held = log.state.deliveriesTo(clientId);
     // The state has only the time of the first delivery, which may have gone to another process.
     const sinceMs = (message: HeldMessage) => {
       const handOuts = ledger.sends
