@@ -35,11 +35,10 @@ export const DIRECT_CHANNEL = {
   'grpc.enable_http_proxy': 0,
   'grpc.enable_retries': 0,
 } as const;
-/** A silent name server is noticed after the period plus the timeout, also between calls. Every version answers pings. */
+/** A silent name server is noticed after the period plus the timeout. Every version answers pings. */
 export const NAME_SERVER_KEEPALIVE = {
   'grpc.keepalive_time_ms': 2_000,
   'grpc.keepalive_timeout_ms': 3_000,
-  'grpc.keepalive_permit_without_calls': 1,
 } as const;
 /** Keepalive of an application's connections to brokers. The timeout allows for an application that blocks its event loop. */
 export const APPLICATION_KEEPALIVE = {

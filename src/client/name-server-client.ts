@@ -41,6 +41,9 @@ export interface NameServer {
   close(): void;
 }
 
+/** Only a broker that is registered must notice between its calls that the name server is gone. */
+export type NameServerUse = 'register' | 'lookUp';
+
 export class NameServerClient implements NameServer {
   readonly address: string;
   readonly #client: Client;
@@ -49,7 +52,7 @@ export class NameServerClient implements NameServer {
   #isClosed = false;
 
   /** @param keys null: registrations are not signed */
-  constructor(address: string, keys: KeyRing | null = null) {
+  constructor(address: string, keys: KeyRing | null = null, use: NameServerUse = 'register') {
     this.#keys = keys;
     this.address = address;
     const channelOverride = new ReconnectingChannel(address, nodeCredentials(), {
@@ -57,6 +60,7 @@ export class NameServerClient implements NameServer {
       'grpc.min_reconnect_backoff_ms': RECONNECT_MS_MIN,
       'grpc.max_reconnect_backoff_ms': RECONNECT_MS_MAX,
       ...NAME_SERVER_KEEPALIVE,
+      'grpc.keepalive_permit_without_calls': use === 'register' ? 1 : 0,
       ...DIRECT_CHANNEL,
     });
     // Not `nodeClient`: a name server must not see the headers that authenticate this process to brokers.

@@ -8,6 +8,8 @@ export interface CoreConfig {
   readonly self: NodeId;
   readonly segmentSizeBytes: number;
   readonly heartbeatTicks: number;
+  /** Replaces `heartbeatTicks` while the group is idle (idle.ts). */
+  readonly idleHeartbeatTicks: number;
   /** A drawn election timeout is in [min, max). */
   readonly electionTimeoutTicksMin: number;
   readonly electionTimeoutTicksMax: number;

@@ -15,6 +15,7 @@ import { advance, LogIndex, type NodeId } from '../base/units.ts';
 import type { CoreState } from './core-state.ts';
 import type { Proposal } from './effects.ts';
 import { continueHandover, tickHandover } from './handover.ts';
+import { heartbeatPeriodTicks, noteActivity } from './idle.ts';
 import { appendEntry, hasRoomFor } from './leader-log.ts';
 import { confirmReads, startRead } from './leader-reads.ts';
 import type { AppendAccepted, AppendRejected, HeartbeatReply } from './messages.ts';
@@ -39,6 +40,7 @@ export function becomeLeader(state: CoreState): void {
     peers: peersOf(state),
     reads: new ReadRounds(state.rules),
     heartbeatElapsedTicks: 0,
+    activeAtTicks: nowTicks,
     openSizeBytes: 0,
     durableSeen: state.durability.durableIndex,
     durableMovedAtTicks: nowTicks,
@@ -68,7 +70,8 @@ export function onLeaderTick(state: CoreState, leader: LeaderState): void {
   tickHandover(state, leader);
   confirmReads(state, leader);
   leader.heartbeatElapsedTicks += 1;
-  if (leader.heartbeatElapsedTicks >= state.config.heartbeatTicks) sendHeartbeats(state, leader);
+  if (leader.heartbeatElapsedTicks >= heartbeatPeriodTicks(state, leader))
+    sendHeartbeats(state, leader);
 }
 
 export function onPropose(state: CoreState, proposals: readonly Proposal[]): void {
@@ -128,6 +131,7 @@ export function onHeartbeatReply(
   const progress = heardFrom(state, leader, from);
   if (progress === null) return;
   const { matchIndex } = progress;
+  if (reply.isDiskStalled || reply.durableIndex < matchIndex) noteActivity(state);
   const verdict = progress.onReport(reply, state.nowTicks);
   if (verdict === 'lostLog') {
     const { lastIndex, durableIndex } = reply;
@@ -142,6 +146,7 @@ export function onHeartbeatReply(
 
 /** Called whenever a copy became durable, here or at a peer. */
 export function advanceCommit(state: CoreState, leader: LeaderState): void {
+  noteActivity(state);
   const index = committableIndex(state, (voter) => reachedBy(state, leader, voter));
   if (index <= state.commitIndex) return;
   // An entry of an older term may be on a majority and still be overwritten (Raft figure 8).

@@ -4,6 +4,8 @@ import { MIB } from '../base/sizes.ts';
 
 /** 150 ms at 50 ms a tick: three losses in a row fit into the shortest election timeout. */
 export const HEARTBEAT_TICKS = 3;
+/** 500 ms in an idle group, where heartbeats are the largest cost. Followers of every release wait twice as long. */
+export const IDLE_HEARTBEAT_TICKS = 10;
 /** 1 s: far above a disk flush, a round trip and a garbage collection together. */
 export const ELECTION_TIMEOUT_TICKS_MIN = 20;
 /** 2 s: the spread keeps split votes rare (Raft 5.2, 9.3) and the write gap under 3 s. */
@@ -41,6 +43,10 @@ export const READS_WAITING_MAX = 4096;
 export const STRANGERS_REMEMBERED_MAX = 64;
 
 assert(ELECTION_TIMEOUT_TICKS_MIN > 3 * HEARTBEAT_TICKS, 'a leader survives three lost heartbeats');
+assert(
+  ELECTION_TIMEOUT_TICKS_MIN > IDLE_HEARTBEAT_TICKS + 3 * HEARTBEAT_TICKS,
+  'an idle leader survives three lost heartbeats',
+);
 assert(RECONNECT_TICKS > HEARTBEAT_TICKS, 'a leader that lives is heard in time');
 assert(ELECTION_TIMEOUT_TICKS_MAX > ELECTION_TIMEOUT_TICKS_MIN, 'election timeouts differ');
 assert(APPEND_SIZE_BYTES_MAX <= INFLIGHT_SIZE_BYTES_MAX, 'a full message fits in the window');

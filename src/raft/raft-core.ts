@@ -37,7 +37,7 @@ import type { EntryDesc } from './entry.ts';
 import { onFence, onForce, stopsAt } from './fail-over.ts';
 import { onAppendRequest, onHeartbeat, onInstallSnapshot, reportLog } from './follower.ts';
 import { onTransfer } from './handover.ts';
-import { ticksUntilDue } from './idle.ts';
+import { noteActivity, ticksUntilDue } from './idle.ts';
 import { assertAfterStep, rememberBefore } from './invariants.ts';
 import {
   advanceCommit,
@@ -225,9 +225,11 @@ export class RaftCore {
         return;
       case 'resumed':
         state.electionElapsedTicks = 0;
+        noteActivity(state);
         return;
       case 'allConnected':
         onAllConnected(state);
+        noteActivity(state);
         return;
       case 'diskHealth':
         this.#onDiskHealth(input.isStalled);
@@ -260,6 +262,7 @@ export class RaftCore {
     input: Extract<Input, { kind: 'peerUnreachable' | 'snapshotSent' | 'snapshotFailed' }>,
   ): void {
     const { leader, role, nowTicks } = this.#state;
+    noteActivity(this.#state);
     const isLeaderLost = input.kind === 'peerUnreachable' && input.peer === leader;
     if (isLeaderLost && role.kind === 'follower') onLeaderUnreachable(this.#state);
     const progress = role.kind === 'leader' ? role.peers.get(input.peer) : undefined;
@@ -392,7 +395,8 @@ function isLeaderSpeaking({ kind }: Message): boolean {
 function assertConfig(config: CoreConfig): void {
   const { electionTimeoutTicksMin: min, electionTimeoutTicksMax: max } = config;
   assert(config.heartbeatTicks >= 1, 'a heartbeat takes a tick', () => config);
-  assert(min > config.heartbeatTicks, 'a heartbeat is faster than an election', () => config);
+  assert(config.idleHeartbeatTicks >= config.heartbeatTicks, 'idle is no faster', () => config);
+  assert(min > config.idleHeartbeatTicks, 'a heartbeat is faster than an election', () => config);
   assert(max > min, 'election timeouts differ', () => config);
   assert(config.progressTimeoutTicks > min, 'a leader is given time to commit', () => config);
   assert(config.inflightCountMax >= 1, 'a peer may be sent something', () => config);

@@ -25,6 +25,8 @@ export interface LeaderState {
   readonly peers: Map<NodeId, Progress>;
   readonly reads: ReadRounds;
   heartbeatElapsedTicks: number;
+  /** The group counts as idle once this is an election timeout ago (idle.ts). */
+  activeAtTicks: number;
   /**
    * Size of the entries above `applyingIndex`. Counted from there and not from the commit index, so
    * that the window also bounds what a slow disk of our own leaves behind a fast majority.

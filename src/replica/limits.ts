@@ -90,7 +90,10 @@ export const REMOVED_BY_PEERS_MS = 1_000;
 export const PIN_RETRY_TICKS = 20;
 /** Nodes outside the membership that may be connected at once; a newer membership cannot have more. */
 export const STRANGERS_MAX = MEMBER_COUNT_MAX;
+/** Pings on a gRPC stream to a peer that cannot frame its streams. */
 export const KEEPALIVE_INTERVAL_MS = 1_000;
+/** The port's own pings only free what a vanished caller held, and every idle connection pays for them. */
+export const PORT_KEEPALIVE_INTERVAL_MS = 10_000;
 export const KEEPALIVE_TIMEOUT_MS = 2_000;
 /** HTTP/2 window of a gRPC client of a peer. A smaller one than the core's would limit a distant link. */
 export const FLOW_WINDOW_SIZE_BYTES = INFLIGHT_SIZE_BYTES_MAX;

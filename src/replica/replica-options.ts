@@ -78,6 +78,7 @@ export interface ReplicaParts extends ReplicaOptions {
 /** Times in ticks; the defaults are in raft/limits.ts. */
 export interface RaftTiming {
   readonly heartbeatTicks: number;
+  readonly idleHeartbeatTicks: number;
   readonly electionTimeoutTicksMin: number;
   readonly electionTimeoutTicksMax: number;
   readonly progressTimeoutTicks: number;

@@ -10,6 +10,7 @@ import {
   EXTENT_POLL_TICKS,
   HANDOVER_LAG_BYTES_MAX,
   HEARTBEAT_TICKS,
+  IDLE_HEARTBEAT_TICKS,
   INFLIGHT_COUNT_MAX,
   INFLIGHT_SIZE_BYTES_MAX,
   PREFERENCE_TICKS,
@@ -39,6 +40,7 @@ export type {
 
 const DEFAULT_TIMING: RaftTiming = {
   heartbeatTicks: HEARTBEAT_TICKS,
+  idleHeartbeatTicks: IDLE_HEARTBEAT_TICKS,
   electionTimeoutTicksMin: ELECTION_TIMEOUT_TICKS_MIN,
   electionTimeoutTicksMax: ELECTION_TIMEOUT_TICKS_MAX,
   progressTimeoutTicks: PROGRESS_TIMEOUT_TICKS,

@@ -308,6 +308,7 @@ export function benchConfig(self: NodeId): CoreConfig {
     self,
     segmentSizeBytes: 1 * MIB,
     heartbeatTicks: 3,
+    idleHeartbeatTicks: 10,
     electionTimeoutTicksMin: 20,
     electionTimeoutTicksMax: 40,
     appendSizeBytesMax: 1024,

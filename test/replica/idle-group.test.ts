@@ -1,18 +1,19 @@
 /** An idle group sleeps through most ticks, and reacts no later for it. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { HEARTBEAT_TICKS } from '../../src/raft/limits.ts';
+import { ELECTION_TIMEOUT_TICKS_MAX, IDLE_HEARTBEAT_TICKS } from '../../src/raft/limits.ts';
 import { RaftCore } from '../../src/raft/raft-core.ts';
 import { DISK_STALLED_MS, TICK_MS } from '../../src/replica/limits.ts';
 import { messageProposal, ReplicaGroup, type RunningNode } from './replica-group.ts';
 
-const HEARTBEAT_MS = HEARTBEAT_TICKS * TICK_MS;
+const HEARTBEAT_MS = IDLE_HEARTBEAT_TICKS * TICK_MS;
+const ELECTION_TIMEOUT_MS_MAX = ELECTION_TIMEOUT_TICKS_MAX * TICK_MS;
 
 async function idleGroup(seed = 1): Promise<ReplicaGroup> {
   const group = await ReplicaGroup.started({ seed });
   await group.createTopic();
   await group.pinned();
-  await group.pass(1_000);
+  await group.pass(ELECTION_TIMEOUT_MS_MAX + HEARTBEAT_MS);
   return group;
 }
 
@@ -35,7 +36,7 @@ test("only the leader's timer wakes an idle group, once for each heartbeat", asy
   const before = counts();
   const beatCount = 20;
   await group.pass(beatCount * HEARTBEAT_MS);
-  const tickCount = beatCount * HEARTBEAT_TICKS;
+  const tickCount = beatCount * IDLE_HEARTBEAT_TICKS;
   deepEqual(
     counts().map((count, at) => count - before[at]!),
     [beatCount, 4 * beatCount, tickCount, tickCount, tickCount],
@@ -81,7 +82,7 @@ function neverSleep(t: TestContext) {
 
 for (const [name, fault] of Object.entries(FAULTS)) {
   test(`when ${name}, every node reacts at the same time as without sleeping`, async (t) => {
-    for (const afterMs of [10, 60, 110]) {
+    for (const afterMs of [10, 210, 460]) {
       const sleeping = await reactionsTo(fault, afterMs);
       const awake = neverSleep(t);
       ok(sleeping.length > 0);

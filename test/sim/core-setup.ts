@@ -13,6 +13,7 @@ import {
   ELECTION_TICKS_MIN,
   EXTENT_POLL_TICKS,
   HEARTBEAT_TICKS,
+  IDLE_HEARTBEAT_TICKS,
   PREFERENCE_TICKS,
   PROGRESS_TIMEOUT_TICKS,
 } from './timing.ts';
@@ -49,6 +50,7 @@ export function coreConfigOf(profile: Profile, self: NodeId): CoreConfig {
     self,
     segmentSizeBytes,
     heartbeatTicks: HEARTBEAT_TICKS,
+    idleHeartbeatTicks: IDLE_HEARTBEAT_TICKS,
     electionTimeoutTicksMin: ELECTION_TICKS_MIN,
     electionTimeoutTicksMax: ELECTION_TICKS_MAX,
     appendSizeBytesMax,

@@ -27,6 +27,7 @@ import {
   ELECTION_TICKS_MIN,
   EXTENT_POLL_TICKS,
   HEARTBEAT_TICKS,
+  IDLE_HEARTBEAT_TICKS,
   PREFERENCE_TICKS,
   PROGRESS_TIMEOUT_TICKS,
 } from './timing.ts';
@@ -374,6 +375,7 @@ function configOf(self: NodeId): CoreConfig {
     self,
     segmentSizeBytes: SEGMENT_SIZE_BYTES,
     heartbeatTicks: HEARTBEAT_TICKS,
+    idleHeartbeatTicks: IDLE_HEARTBEAT_TICKS,
     electionTimeoutTicksMin: ELECTION_TICKS_MIN,
     electionTimeoutTicksMax: ELECTION_TICKS_MAX,
     appendSizeBytesMax: SEGMENT_SIZE_BYTES,

@@ -11,6 +11,7 @@ export function timingOf({ slowdown }: Slowed) {
     tickMs: TICK_MS * slowdown,
     timing: {
       heartbeatTicks: 2,
+      idleHeartbeatTicks: 3,
       electionTimeoutTicksMin: 6,
       electionTimeoutTicksMax: 12,
       progressTimeoutTicks: PROGRESS_TIMEOUT_TICKS / slowdown,

@@ -179,7 +179,7 @@ function register(
     replica,
     freshness,
     nameServers: security.refusal === null ? nameServers.addresses() : [],
-    connect: (address) => network.connectNameServer(address, access.keys),
+    connect: (address) => network.connectNameServer(address, access.keys, 'register'),
     onEvent: (event) => logRegistrationEvent(logger, event),
     awaitsCatalogue: () => awaitsCatalogue(replica.state.tables),
     roster: () => rosterOf(replica.state.tables, replica.status().clusterId),

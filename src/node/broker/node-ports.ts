@@ -12,7 +12,7 @@ import type { IntegrityReport } from '../../broker/group/admin/view/node-report.
 import type { createBroker } from '../../broker/group/broker.ts';
 import type { ActivitySources } from '../../broker/group/messaging/activity/handlers.ts';
 import type { BrokerCallClient } from '../../client/broker-call-client.ts';
-import type { NameServer } from '../../client/name-server-client.ts';
+import type { NameServer, NameServerUse } from '../../client/name-server-client.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { RoomReport } from '../../protocol/broker-api.ts';
 import type { KeyRing } from '../../protocol/security/key-ring.ts';
@@ -52,7 +52,7 @@ export interface NetworkPorts {
   /** Connects to a node of another broker group. */
   connectBroker(address: string): BrokerCallClient;
   /** @param key signs registrations */
-  connectNameServer(address: string, keys: KeyRing | null): NameServer;
+  connectNameServer(address: string, keys: KeyRing | null, use: NameServerUse): NameServer;
   /** The source `ip:port` of each replication stream. */
   peerAddresses(): readonly string[];
   /** All IP addresses of a host; null if the lookup fails. */

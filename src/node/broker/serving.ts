@@ -171,7 +171,7 @@ async function networkOf(
     forwards: createGrpcForwardTransport(),
     admin: createGrpcAdminTransport(),
     connectBroker: (address) => createBrokerCallClient(address),
-    connectNameServer: (address, keys) => new NameServerClient(address, keys),
+    connectNameServer: (address, keys, use) => new NameServerClient(address, keys, use),
     peerAddresses: () => transport.peerAddresses(),
     resolve: addressesOfHost,
   };

@@ -20,8 +20,8 @@ const COPIED_SIZE_BYTES_MAX = 2 * KIB;
 const KEEPALIVE_MS = 1_000;
 /** Silence is counted in timer periods, so that a pause of this process is not mistaken for silence of the other end. */
 const SILENT_PERIODS_MAX = 3;
-/** A message this recent makes a keepalive unnecessary. Raft's heartbeats are more frequent. */
-const RECENT_MS = 200;
+/** A message this recent makes a keepalive unnecessary. Raft's heartbeats are more frequent, also in an idle group. */
+const RECENT_MS = 550;
 const KEEPALIVE = Buffer.alloc(0);
 
 /** Emits `data` for each message and `drain` as a Node stream does; then `close` once, with the reason. */

@@ -127,7 +127,7 @@ test('a keepalive is sent only if no message has just been sent', (t) => {
   t.after(() => socket.destroy());
   new FramedSocket(socket, 900).write(Uint8Array.of(1));
   const { mock } = t.mock.method(socket, 'write');
-  const counts = [150, 1_050].map((atMs) => {
+  const counts = [500, 1_400].map((atMs) => {
     nowMs = atMs;
     t.mock.timers.tick(900);
     return mock.callCount();

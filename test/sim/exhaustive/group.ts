@@ -57,6 +57,7 @@ export function configOf(self: NodeId, setup: GroupSetup): CoreConfig {
     self,
     segmentSizeBytes: SEGMENT_SIZE_BYTES,
     heartbeatTicks: BEAT_TICKS,
+    idleHeartbeatTicks: BEAT_TICKS,
     electionTimeoutTicksMin: LAPSE_TICKS,
     electionTimeoutTicksMax: TIMEOUT_TICKS_MAX,
     // One larger entry travels alone.

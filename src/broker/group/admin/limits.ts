@@ -50,7 +50,7 @@ export const ADMIN_CALL_MS_MAX = 30_000;
 export const ADMIN_RETRY_MS = 100;
 /** Concurrent calls: operators and joining nodes are few. */
 export const ADMIN_CALLS_MAX = 64;
-/** How often the leader checks whether it is drained. */
+/** How often a drained leader looks for a successor. */
 export const DRAIN_PERIOD_MS = 500;
 /** Time for a node to apply the entry that drains it. */
 export const DRAIN_HEARD_MS_MAX = 2_000;

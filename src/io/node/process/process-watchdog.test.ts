@@ -82,7 +82,7 @@ test('a hung call of the disk is ended by the watchdog while the event loop hang
   const { ended } = await start(t, watched('{ diskMsMax: 1000, mainMsMax: 60000 }', then));
   const { signal, stderr } = await ended;
   equal(signal, 'SIGKILL', stderr);
-  match(stderr, /a write or sync has been pending for 1500 ms/);
+  match(stderr, /a write or sync has been pending for 2000 ms/);
 });
 
 test('an end that is announced and does not come is made to come', async (t) => {

@@ -8,11 +8,11 @@
  */
 import { url as inspectorUrl } from 'node:inspector';
 import { Worker } from 'node:worker_threads';
-import { repeatShared, WAKE_UP_PERIOD_MS } from '../shared-wake-ups.ts';
+import { repeatShared } from '../shared-wake-ups.ts';
 import type { WatchPlan } from './process-watchdog-thread.ts';
 import { ENDING, MAIN_BEATS, WATCH_WORDS } from './stall-detector.ts';
 
-const POLL_EVERY_MS = 500;
+const POLL_EVERY_MS = 1_000;
 /** Enough for a start that reads a large database. No other work blocks the event loop for seconds. */
 const MAIN_MS_MAX = 30_000;
 
@@ -45,7 +45,7 @@ export function startProcessWatchdog(limits: {
     resourceLimits: { maxOldGenerationSizeMb: 16, maxYoungGenerationSizeMb: 2 },
   });
   worker.unref();
-  const stopBeats = repeatShared(WAKE_UP_PERIOD_MS, () => Atomics.add(words, MAIN_BEATS, 1));
+  const stopBeats = repeatShared(POLL_EVERY_MS, () => Atomics.add(words, MAIN_BEATS, 1));
   return {
     memory,
     expectEnd: () => void Atomics.store(words, ENDING, 1),

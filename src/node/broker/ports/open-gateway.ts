@@ -48,7 +48,7 @@ export function openGateway(
     memberRaftAddress,
   });
   const { clusterId, groupId } = replica.status();
-  const connectTo = (address: string) => network.connectNameServer(address, null);
+  const connectTo = (address: string) => network.connectNameServer(address, null, 'lookUp');
   const servers = nameServers.addresses().map(connectTo);
   const directory = new NodeDirectory({ nameServers: servers, endpoints: [], clock });
   nameServers.onChange((addresses) => directory.moveTo(addresses, connectTo));

@@ -11,6 +11,7 @@ import {
   KEEP_FREE_SIZE_BYTES,
   nextLevel,
   ROOM_SAMPLE_MS,
+  ROOM_SAMPLE_MS_MAX,
   type RoomEvent,
   scarcerRoom,
 } from './disk-space.ts';
@@ -118,6 +119,19 @@ test('it is known from the start, and again after every interval, what room ther
   await clock.advanceSettling(ROOM_SAMPLE_MS);
   assert.equal(guard.room.level, 'low');
   assert.equal(events.length, 3);
+  guard.close();
+});
+
+test('a disk with much room is sampled rarely, and more often as it fills', async (t) => {
+  const disk = new MemoryDisk();
+  disk.limitTo(100_000 * MIB);
+  const { clock, guard } = await aGuard(disk);
+  const { mock } = t.mock.method(disk, 'room');
+  disk.occupy(99_000 * MIB);
+  await clock.advanceSettling(ROOM_SAMPLE_MS_MAX);
+  assert.equal(mock.callCount(), 1);
+  await clock.advanceSettling(ROOM_SAMPLE_MS);
+  assert.equal(mock.callCount(), 2);
   guard.close();
 });
 

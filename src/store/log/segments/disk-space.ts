@@ -14,8 +14,11 @@ import type { RoomLevel, RoomReport } from '../../../protocol/broker-api.ts';
  * takes a few MiB at most.
  */
 export const KEEP_FREE_SIZE_BYTES = 16 * MIB;
-/** Interval between samples of the free space. */
+/** Interval between samples of the free space. It grows while the disk could not get low before the next sample. */
 export const ROOM_SAMPLE_MS = 500;
+export const ROOM_SAMPLE_MS_MAX = 5_000;
+/** About 4 GiB a second: what all writers of a fast disk can take together. */
+const FILL_BYTES_PER_MS_MAX = 4 * MIB;
 
 /** The reserved share of the disk: as in other brokers, and enough for hours of acknowledgements. */
 const RESERVE_SHARE = 0.05;
@@ -116,7 +119,10 @@ export class DiskSpaceGuard {
 
   #pollLater(): void {
     if (this.#isClosed) return;
-    this.#timer = this.#options.clock.setTimer(ROOM_SAMPLE_MS, () => void this.#poll(), 'periodic');
+    const { freeBytes, reserveBytes } = this.#room;
+    const safeMs = (freeBytes - LOW_RESERVE_COUNT * reserveBytes) / FILL_BYTES_PER_MS_MAX;
+    const delayMs = Math.min(Math.max(ROOM_SAMPLE_MS, Math.floor(safeMs)), ROOM_SAMPLE_MS_MAX);
+    this.#timer = this.#options.clock.setTimer(delayMs, () => void this.#poll(), 'periodic');
   }
 
   /** Called by the timer. The next sample is scheduled only after this one. */

@@ -15,14 +15,17 @@ export function keepDrainedFromLeading(
   clock: Clock,
   observer: GroupObserver,
 ): LeaderTimer {
-  return new LeaderTimer(replica, clock, {
-    delayMs: () => DRAIN_PERIOD_MS,
+  const { nodeId } = replica.status();
+  const isDrained = () => replica.state.admin.isDrained(nodeId);
+  const timer = new LeaderTimer(replica, clock, {
+    delayMs: () => (isDrained() ? DRAIN_PERIOD_MS : null),
     run: async () => {
-      const { nodeId, transferTo } = replica.status();
-      if (transferTo !== null || !replica.state.admin.drained.includes(nodeId)) return;
+      if (!isDrained() || replica.status().transferTo !== null) return;
       const successor = bestSuccessor(observer.glance(), [nodeId]);
       // If the transfer fails, the next run tries again.
       if (successor !== null) await replica.transferLeadership(successor);
     },
   });
+  replica.onApplied(() => timer.wake());
+  return timer;
 }

@@ -37,9 +37,13 @@ export class LeaderZoneReconciler {
     this.#options = options;
     const { replica, clock } = options;
     replica.onLeadership(() => this.#fitSinceMs.clear());
+    const hasZones = () => replica.status().membership.membership.policy?.leaderZones !== undefined;
     this.#timer = new LeaderTimer(replica, clock, {
-      delayMs: () => LEADER_ZONES.pollPeriodMs,
+      delayMs: () => (hasZones() ? LEADER_ZONES.pollPeriodMs : null),
       run: () => this.#poll(),
+    });
+    replica.onApplied(({ type }) => {
+      if (type === 'config') this.#timer.wake();
     });
   }
 

@@ -83,6 +83,10 @@ export class AdminTable implements AdminView {
     return [...this.#drained].filter((nodeId) => !PAUSE_NAMES.has(nodeId)).sort();
   }
 
+  isDrained(nodeId: NodeId): boolean {
+    return this.#drained.has(nodeId) && !PAUSE_NAMES.has(nodeId);
+  }
+
   get paused(): readonly StoredPause[] {
     return PAUSES.filter((pause) => this.#drained.has(PAUSE_FLAGS[pause]));
   }

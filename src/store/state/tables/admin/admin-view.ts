@@ -52,6 +52,7 @@ export interface AdminView {
   readonly lock: OperatorLock | null;
   /** Ascending. */
   readonly drained: readonly NodeId[];
+  isDrained(nodeId: NodeId): boolean;
   /** Activities that a restore has paused. */
   readonly paused: readonly Pause[];
   readonly retired: readonly RetiredNode[];
