@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { NodeId } from '../../src/base/units.ts';
+import { NodeId } from '../../src/base/units.ts';
 import type { BrokerRequest } from '../../src/broker/common/broker-api.ts';
 import { CLOCKS } from '../../src/broker/common/limits/cluster.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
@@ -76,6 +76,32 @@ async function started() {
     },
   };
 }
+
+test('a comparison is unnecessary only while all clocks agreed at the last one, and each witness still does', () => {
+  const clock = new ManualClock();
+  const time = new LeaderTime(clock);
+  const witnesses = [NodeId('n2'), NodeId('n3')] as const;
+  const hearAll = () => {
+    for (const nodeId of witnesses) time.hear(nodeId, clock.wallMs());
+    return time.isUndisputed(2, witnesses);
+  };
+  const originMs = clock.wallMs() - clock.monotonicMs();
+  equal(hearAll(), false, 'before the first comparison');
+  time.compare([originMs, originMs + HOUR_MS], 0);
+  equal(hearAll(), false, 'one was wrong');
+  time.compare([originMs], 0);
+  equal(hearAll(), false, 'one did not answer');
+  time.compare([originMs, originMs], 0);
+  equal(hearAll(), true);
+  clock.advance(CLOCKS.comparePeriodMs);
+  equal(time.isUndisputed(2, witnesses), false, 'they are silent');
+  // An older version mentions no time.
+  for (const timeMs of [undefined, clock.wallMs() + HOUR_MS]) {
+    equal(hearAll(), true);
+    time.hear(witnesses[0], timeMs);
+    equal(time.isUndisputed(2, witnesses), false);
+  }
+});
 
 for (const [way, aheadMs] of [
   ['ahead', HOUR_MS],

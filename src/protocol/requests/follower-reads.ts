@@ -52,6 +52,8 @@ export const readPosition = defineRequest('readPosition', 46, {
     isStale: field(5, optional(flag)),
     /** The follower is about to refuse a user, so the leader reads the catalogue first. */
     wantsCatalogue: field(6, optional(flag)),
+    /** The follower's clock without its jumps. While it agrees with the leader's, neither asks for the other clocks. */
+    steadyMs: field(7, optional(u64)),
   },
   answer: answer('readPosition', 46, {
     appliedIndex: field(1, u64),
@@ -63,6 +65,8 @@ export const readPosition = defineRequest('readPosition', 46, {
     staleNodeIds: field(4, optional(listOf(nodeId))),
     /** For `wantsCatalogue`: the catalogue has not answered in time. */
     isCatalogueUnread: field(5, optional(flag)),
+    /** The leader's time. */
+    timeMs: field(6, optional(u64)),
   }),
   routeBy: 'askedGroup',
 });

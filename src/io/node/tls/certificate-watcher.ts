@@ -64,6 +64,8 @@ export class CertificateWatcher implements CertificateSource {
   #warnedAtMs = Number.NEGATIVE_INFINITY;
   #timer: Timer | null = null;
   #isVerifying = false;
+  /** The files as last parsed. Parsing tries the pair in a TLS context, which is too dear for every look. */
+  #parsed: { readonly text: string; readonly pair: CertificatePair } | null = null;
   /** The cached expiry. Every status report needs it, and computing it takes a signature check for each link. */
   #expiry: { readonly of: readonly unknown[]; readonly value: Expiry } | null = null;
 
@@ -168,7 +170,11 @@ export class CertificateWatcher implements CertificateSource {
   #read(): CertificatePair {
     const { origin, clock } = this.#options;
     if (origin.kind === 'files') {
-      return readCertificatePair(readPem(origin.certPath), readPem(origin.keyPath));
+      const [cert, key] = [readPem(origin.certPath), readPem(origin.keyPath)];
+      const text = [cert, key].map(({ bytes }) => bytes.toString('base64')).join();
+      if (this.#parsed?.text !== text)
+        this.#parsed = { text, pair: readCertificatePair(cert, key) };
+      return this.#parsed.pair;
     }
     const nowMs = clock.wallMs();
     const kept = this.#timer === null ? keptIn(origin.folder) : this.#current;

@@ -1,6 +1,7 @@
 /**
  * Every node reads the other members' clocks and passes them to its LeaderTime. It uses the health request, which every
- * release answers. Clocks never enter consensus.
+ * release answers, unless the times in the followers' questions and the leader's answers agree (leader-contact.ts).
+ * Clocks never enter consensus.
  */
 import { PhysicalOffset } from '../../../../base/units.ts';
 import type { Timer } from '../../../../io/clock.ts';
@@ -61,9 +62,17 @@ export class ClockReconciler {
     const isOff = aheadMs !== 0;
     if (isOff !== this.#isOff) onClockOff(aheadMs);
     this.#isOff = isOff;
-    if (isOff || clock.monotonicMs() - this.#comparedAtMs >= CLOCKS.comparePeriodMs) {
-      this.#compare();
-    }
+    const isDue = clock.monotonicMs() - this.#comparedAtMs >= CLOCKS.comparePeriodMs;
+    if (isOff || (isDue && !this.#isUndisputed())) this.#compare();
+  }
+
+  /** A leader must agree with all its peers. A follower need only agree with the time that it would have to continue. */
+  #isUndisputed(): boolean {
+    const { replica, time } = this.#options;
+    const status = replica.status();
+    const peers = servingPeersOf(status).map(({ nodeId }) => nodeId);
+    const { leader, nodeId } = status;
+    return leader !== null && time.isUndisputed(peers.length, leader === nodeId ? peers : [leader]);
   }
 
   #compare(): void {

@@ -6,6 +6,7 @@
  * It pauses instead of stepping back a little. It steps back far only when most clocks were corrected.
  */
 
+import type { NodeId } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
@@ -18,6 +19,8 @@ export class LeaderTime {
   readonly #onSetBack: ((byMs: number) => void)[] = [];
   /** The other members' steady clocks, as last reported. */
   #peers: readonly OriginMs[] = [];
+  /** When each member last mentioned a time near our own clock, since the last comparison. */
+  readonly #nearAtMs = new Map<NodeId, number>();
   /** The clock chosen at the last comparison; null before the first. */
   #agreedMs: OriginMs | null = null;
   /** Callbacks that wait for the first comparison; null if the time is known. */
@@ -67,10 +70,31 @@ export class LeaderTime {
     const isPossible = (originMs: OriginMs) =>
       originMs + monotonicMs + CLOCKS.apartMsMax >= storedAtMs;
     this.#peers = peers;
+    this.#nearAtMs.clear();
     // At the first comparison, the log may prove that the earlier clock is wrong.
     this.#agreedMs ??= !isPossible(earlyMs) && isPossible(lateMs) ? lateMs : earlyMs;
     this.#agreedMs = this.#choose(ownMs);
     this.stopWaiting();
+  }
+
+  /** Notes the time that a member has mentioned in a call. One that was long on its way only causes a comparison. */
+  hear(nodeId: NodeId, timeMs: number | undefined): void {
+    if (timeMs === undefined || !isNear(timeMs, this.steadyMs())) this.#nearAtMs.delete(nodeId);
+    else this.#nearAtMs.set(nodeId, this.#clock.monotonicMs());
+  }
+
+  /** Whether a comparison would change nothing: all peers agreed at the last one, and the witnesses still do. */
+  isUndisputed(peerCount: number, witnesses: readonly NodeId[]): boolean {
+    const monotonicMs = this.#clock.monotonicMs();
+    const ownMs = this.steadyMs() - monotonicMs;
+    const isWitness = (nodeId: NodeId) =>
+      monotonicMs - (this.#nearAtMs.get(nodeId) ?? -Infinity) < CLOCKS.comparePeriodMs;
+    return (
+      isNear(this.#agreedMs ?? Infinity, ownMs) &&
+      this.#peers.length === peerCount &&
+      this.#peers.every((peerMs) => isNear(peerMs, ownMs)) &&
+      witnesses.every(isWitness)
+    );
   }
 
   /** A process that has just started cannot trust its clock until it has compared it with the others. */

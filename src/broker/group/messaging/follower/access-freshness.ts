@@ -170,13 +170,14 @@ export class AccessFreshness implements Freshness {
   }
 
   readonly #haveCatalogueRead = sharedRuns(async (): Promise<boolean> => {
-    const { replica, state } = this.#context;
+    const { replica, state, time } = this.#context;
     if (replica.leadership() !== null) return this.readCatalogue();
     const own = { nodeId: this.#nodeId, appliedIndex: state.appliedIndex, isStale: this.#isStale };
     const answer = await this.contact.ask({
       kind: 'readPosition',
       delivered: [],
       ...own,
+      steadyMs: time.steadyMs(),
       wantsCatalogue: true,
     });
     return answer !== null && answer.isCatalogueUnread !== true;

@@ -77,13 +77,14 @@ export class FollowerReads {
 
   /** The leader's side. A majority confirms both answers. */
   handlers(): Handlers<'readPosition' | 'pullPermit'> {
-    const { clock, counters, state } = this.#context;
+    const { clock, counters, state, time } = this.#context;
     const { places, turns } = this.#pulling;
     return {
       readPosition: read(async (request) => {
         const isUnread =
           request.wantsCatalogue === true && !(await this.#freshness.readCatalogue());
         const { delivered, nodeId, appliedIndex } = request;
+        time.hear(nodeId, request.steadyMs);
         places.deletedTopics.noteApplied(nodeId, appliedIndex);
         counters.traffic.deliverAll(delivered, clock.monotonicMs());
         const rules = this.#freshness.answerTo(request);
@@ -92,6 +93,7 @@ export class FollowerReads {
           ...rules,
           ...(isUnread && { isCatalogueUnread: true }),
           appliedIndex: state.appliedIndex,
+          timeMs: time.nowMs(),
         };
       }),
       pullPermit: read((queue) => {

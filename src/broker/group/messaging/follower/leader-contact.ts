@@ -188,11 +188,13 @@ export class LeaderContact {
    * outdated by as long as a leader takes to notice that it is cut off.
    */
   async #askLeader(question: Question, delivered: readonly Delivered[]): Promise<Target | null> {
-    const { state } = this.#context;
-    const own = { delivered, nodeId: this.#nodeId, appliedIndex: state.appliedIndex };
+    const { replica, state, time } = this.#context;
+    const [leader, steadyMs] = [replica.leader(), time.steadyMs()];
+    const own = { delivered, nodeId: this.#nodeId, appliedIndex: state.appliedIndex, steadyMs };
     const request = { kind: 'readPosition', ...own, ...this.#observer.report() } as const;
     const position = state.featureLevel < LEVEL_OF.followerReads ? null : await this.ask(request);
     if (position !== null) {
+      if (leader !== null) time.hear(leader, position.timeMs);
       this.#observer.onPosition(question, position);
       return { index: position.appliedIndex, isFromStatus: false };
     }
