@@ -11,10 +11,16 @@ import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { startSecuredCluster } from '../../../bench/secured-cluster.ts';
 import type { Status, WireMessage } from '../../../src/protocol/grpc-v2/types.ts';
+import { REQUEST_CODE, RESPONSE_CODE } from '../../../src/protocol/remoting/codes.ts';
+import { PULL_FLAG } from '../../../src/protocol/remoting/requests.ts';
 import { aWorkingDirectory } from '../helpers/dev-process.ts';
 import { type Owner, owning } from '../helpers/owner.ts';
 import { pollRequest, rawMessage } from '../helpers/raw-calls.ts';
-import { openSender, type SenderOptions } from '../helpers/secured-sender.ts';
+import {
+  openClassicConnection,
+  openSender,
+  type SenderOptions,
+} from '../helpers/secured-sender.ts';
 import { BurstClient } from './burst-client.ts';
 import type { Costs } from './cost-counter.ts';
 
@@ -33,37 +39,56 @@ const BOUNDS = {
     promises: 6.6,
     systemCalls: 3.1,
   },
+  // One message pays for two entries and for the heartbeats meanwhile, so these bounds have more room.
+  'lone gRPC receive and acknowledge': {
+    heapBytes: 620_000,
+    bufferBytes: 18_000,
+    promises: 200,
+    systemCalls: 90,
+  },
+  'classic pull of 32': { heapBytes: 7_900, bufferBytes: 8_500, promises: 4.8, systemCalls: 1.3 },
 } satisfies Record<string, Costs>;
 const MEASURES = ['heapBytes', 'bufferBytes', 'promises', 'systemCalls'] as const;
 
 const BURST_SIZE = 32;
 const BATCH_SIZE = 16;
+const QUEUE_COUNT = 4;
 const BURSTS_PER_ROUND = 6;
 const ROUND_COUNT = 16;
 const BODY = Buffer.alloc(1_024, 'm');
 const CODE_OK = 20_000;
 
 type Path = keyof typeof BOUNDS;
+/** @returns how many messages it has carried, if not `BURST_SIZE` */
+type Burst = () => Promise<number> | Promise<void>;
 type Ports = { readonly grpc: string; readonly remoting: string };
 
 const burstOf = <T>(make: () => T) => Array.from({ length: BURST_SIZE }, make);
 
-function burstsAt(
-  owner: Owner,
-  node: Ports,
-  options: SenderOptions,
-): Record<Path, () => Promise<void>> {
+function burstsAt(owner: Owner, node: Ports, options: SenderOptions): Record<Path, Burst> {
   const classic = openSender('remoting', node.remoting, options);
   const batches = openSender('remoting', node.remoting, { ...options, batchSize: BATCH_SIZE });
   const grpc = new BurstClient(node.grpc, options);
-  for (const client of [classic, batches, grpc]) owner.after(async () => client.close());
+  const puller = openClassicConnection(node.remoting, options);
+  for (const client of [classic, batches, grpc, puller]) owner.after(async () => client.close());
   const { topic: name } = options;
   const succeed = async (method: string, requests: readonly object[]) => {
     const answers = await grpc.call<{ status: Status }>(method, requests);
-    equal(answers.length, BURST_SIZE);
+    equal(answers.length, requests.length);
     for (const { status } of answers) equal(status.code, CODE_OK, status.message);
   };
   const aSend = () => ({ messages: [rawMessage(name, { keys: [randomUUID()] }, { body: BODY })] });
+  const receive = async (batchSize: number) => {
+    const poll = pollRequest(name, name, { batchSize });
+    const elements = await grpc.call<{ message: WireMessage | null }>('receiveMessage', [poll]);
+    const acks = elements
+      .flatMap(({ message }) => message?.systemProperties ?? [])
+      .map((entry) => ({ group: { name }, topic: { name }, entries: [entry] }));
+    equal(acks.length, batchSize);
+    await succeed('ackMessage', acks);
+    return batchSize;
+  };
+  let pullCount = 0;
   return {
     'classic send': async () => {
       for (const refusal of await Promise.all(burstOf(classic.send))) equal(refusal, null);
@@ -73,22 +98,30 @@ function burstsAt(
       for (const refusal of await Promise.all(sending)) equal(refusal, null);
     },
     'gRPC send': () => succeed('sendMessage', burstOf(aSend)),
-    'gRPC receive and acknowledge': async () => {
-      const poll = pollRequest(name, name, { batchSize: BURST_SIZE });
-      const elements = await grpc.call<{ message: WireMessage | null }>('receiveMessage', [poll]);
-      const acks = elements
-        .flatMap(({ message }) => message?.systemProperties ?? [])
-        .map((entry) => ({ group: { name }, topic: { name }, entries: [entry] }));
-      await succeed('ackMessage', acks);
+    'gRPC receive and acknowledge': () => receive(BURST_SIZE),
+    'lone gRPC receive and acknowledge': () => receive(1),
+    'classic pull of 32': async () => {
+      const queueOffset = BURST_SIZE * Math.floor(pullCount / QUEUE_COUNT);
+      const { code, extFields, remark } = await puller.ask(REQUEST_CODE.pullMessage, {
+        commitOffset: '0',
+        consumerGroup: `${name}-pulled`,
+        maxMsgNums: `${BURST_SIZE}`,
+        queueId: `${pullCount++ % QUEUE_COUNT}`,
+        queueOffset: `${queueOffset}`,
+        subVersion: '0',
+        subscription: '*',
+        suspendTimeoutMillis: '0',
+        sysFlag: `${PULL_FLAG.subscription}`,
+        topic: name,
+      });
+      equal(code, RESPONSE_CODE.success, remark);
+      equal(Number(extFields?.['nextBeginOffset']), queueOffset + BURST_SIZE);
     },
   };
 }
 
 /** @param counters the sockets of cost-counter.ts. @returns the costs of one message */
-async function lowestCosts(
-  counters: readonly string[],
-  burst: () => Promise<void>,
-): Promise<Costs> {
+async function lowestCosts(counters: readonly string[], burst: Burst): Promise<Costs> {
   const spent = () => Promise.all(counters.map((path) => json(connect(path)) as Promise<Costs>));
   const lowest = {
     heapBytes: Infinity,
@@ -97,11 +130,13 @@ async function lowestCosts(
     systemCalls: Infinity,
   };
   for (let round = 0; round < ROUND_COUNT; round++) {
-    for (let count = 0; count < BURSTS_PER_ROUND; count++) await burst();
+    let messageCount = 0;
+    for (let count = 0; count < BURSTS_PER_ROUND; count++)
+      messageCount += (await burst()) ?? BURST_SIZE;
     const ofBrokers = await spent();
     for (const measure of MEASURES) {
       const total = ofBrokers.reduce((sum, costs) => sum + costs[measure], 0);
-      lowest[measure] = Math.min(lowest[measure], total / BURSTS_PER_ROUND / BURST_SIZE);
+      lowest[measure] = Math.min(lowest[measure], total / messageCount);
     }
   }
   return lowest;

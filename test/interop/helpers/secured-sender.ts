@@ -118,39 +118,73 @@ function grpcSender(
 }
 
 function classicSender(address: string, options: SenderOptions, newId: () => string): Sender {
+  const { batchSize, topic } = options;
+  const connection = openClassicConnection(address, options);
+  const code = batchSize === undefined ? REQUEST_CODE.sendMessageV2 : REQUEST_CODE.sendBatchMessage;
+  let count = 0;
+  return {
+    close: connection.close,
+    send: async () => {
+      const body =
+        batchSize === undefined
+          ? BODY
+          : Buffer.concat(Array.from({ length: batchSize }, () => batched(newId())));
+      const fields = {
+        a: 'test',
+        b: topic,
+        c: 'TBW102',
+        d: '4',
+        e: String(++count % 4),
+        f: '0',
+        g: '1',
+        h: '0',
+        i: `UNIQ_KEY\x01${newId()}\x02`,
+        ...(batchSize !== undefined && { m: 'true' }),
+      };
+      const answer = await connection.ask(code, fields, body);
+      return answer.code === 0 ? null : String(answer.remark);
+    },
+  };
+}
+
+interface ClassicAnswer {
+  /** null: the connection has failed. */
+  readonly code: number | null;
+  readonly remark?: string;
+  readonly extFields?: Readonly<Record<string, string>>;
+}
+
+/** The requests of one turn of the event loop go out in one write. */
+export function openClassicConnection(address: string, { credentials, tls }: SenderOptions) {
   const [host = '', port] = address.split(':');
   const at = { host, port: Number(port) };
-  const socket = (
-    options.tls === null ? connect(at) : connectTls({ ...at, ...options.tls })
-  ).setNoDelay();
-  const waiting = new Map<number, (refusal: string | null) => void>();
+  const socket = (tls === null ? connect(at) : connectTls({ ...at, ...tls })).setNoDelay();
+  const waiting = new Map<number, (answer: ClassicAnswer) => void>();
   let lastId = 0;
   let rest = Buffer.alloc(0);
   socket.on('data', (piece: Buffer) => {
     rest = Buffer.concat([rest, piece]);
     while (rest.length >= 4 && rest.length >= 4 + rest.readUInt32BE()) {
-      const { code, opaque, remark } = JSON.parse(
-        rest.toString('utf8', 8, 8 + rest.readUInt32BE(4)),
-      );
-      waiting.get(opaque)?.(code === 0 ? null : String(remark));
-      waiting.delete(opaque);
+      const header = JSON.parse(rest.toString('utf8', 8, 8 + rest.readUInt32BE(4)));
+      waiting.get(header.opaque)?.(header);
+      waiting.delete(header.opaque);
       rest = rest.subarray(4 + rest.readUInt32BE());
     }
   });
-  socket.on('error', ({ message }) => {
-    for (const answer of waiting.values()) answer(message);
-  });
-  socket.on('close', () => {
-    for (const answer of waiting.values()) answer('the connection was closed');
-  });
+  const fail = (remark: string) => {
+    for (const answer of waiting.values()) answer({ code: null, remark });
+  };
+  socket.on('error', ({ message }) => fail(message));
+  socket.on('close', () => fail('the connection was closed'));
   return {
     close: () => void socket.destroy(),
-    send: () =>
-      new Promise((resolve) => {
+    /** @param fields in the order of their names, in which they are signed */
+    ask: (code: number, fields: Readonly<Record<string, string>>, body = Buffer.alloc(0)) =>
+      new Promise<ClassicAnswer>((resolve) => {
         waiting.set(++lastId, resolve);
         socket.cork();
         process.nextTick(() => socket.uncork());
-        socket.write(frameOf(options, lastId, newId));
+        socket.write(frameOf({ code, opaque: lastId, fields, body }, credentials));
       }),
   };
 }
@@ -165,28 +199,20 @@ function batched(id: string): Buffer {
   return Buffer.concat([head, BODY, length, properties]);
 }
 
+interface ClassicRequest {
+  readonly code: number;
+  readonly opaque: number;
+  readonly fields: Readonly<Record<string, string>>;
+  readonly body: Buffer;
+}
+
 function frameOf(
-  { batchSize, credentials, topic }: SenderOptions,
-  opaque: number,
-  newId: () => string,
+  { body, code, fields, opaque }: ClassicRequest,
+  credentials: Credentials | null,
 ): Buffer {
-  const body =
-    batchSize === undefined
-      ? BODY
-      : Buffer.concat(Array.from({ length: batchSize }, () => batched(newId())));
-  // In the order of their names, in which they are signed.
   const extFields: Record<string, string> = {
     ...(credentials !== null && { AccessKey: credentials.user }),
-    a: 'test',
-    b: topic,
-    c: 'TBW102',
-    d: '4',
-    e: String(opaque % 4),
-    f: '0',
-    g: '1',
-    h: '0',
-    i: `UNIQ_KEY\x01${newId()}\x02`,
-    ...(batchSize !== undefined && { m: 'true' }),
+    ...fields,
   };
   if (credentials !== null) {
     extFields['Signature'] = createHmac('sha1', credentials.secret)
@@ -196,7 +222,7 @@ function frameOf(
   }
   const header = Buffer.from(
     JSON.stringify({
-      code: batchSize === undefined ? REQUEST_CODE.sendMessageV2 : REQUEST_CODE.sendBatchMessage,
+      code,
       extFields,
       flag: 0,
       language: 'JAVA',
