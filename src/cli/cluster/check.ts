@@ -13,7 +13,7 @@ import type { Invocation } from '../invocation/invocation.ts';
 import type { Verb } from '../invocation/verb.ts';
 import { withBrokerGroup } from '../output/json.ts';
 import { contextChecks } from './context-check.ts';
-import { adviceText, checkReportJson, checkReportText } from './doctor-output.ts';
+import { adviceTexts, checkReportJson, checkReportText } from './doctor-output.ts';
 import { type GroupCheck, machineChecks, mergedChecks } from './machines/machine-checks.ts';
 import { lossLines, machineLines } from './machines/machines-output.ts';
 import { lookAtCluster } from './status.ts';
@@ -78,7 +78,7 @@ async function checkAll(invocation: Invocation): Promise<CliExit> {
       ...machineLines(machines, columns, paint),
       ...lossLines(machines, columns, paint),
     ];
-    const advice = new Set(ordered.map(([, report]) => adviceText(report, columns, paint)));
+    const advice = new Set(ordered.flatMap(([, report]) => adviceTexts(report, columns, paint)));
     const above = head.length === 0 ? '' : `${head.join('\n')}\n\n`;
     print(above + checksText(findings, columns, paint) + [...advice].join(''));
   }

@@ -39,13 +39,18 @@ export function checkReportText(
   paint: Paint,
 ): string {
   const checks = checksText([...allChecksOf(report), ...ofMachines], columns, paint);
-  return `${healthLines(report.members, columns, paint).join('\n')}\n\n${checks}${adviceText(report, columns, paint)}`;
+  return `${healthLines(report.members, columns, paint).join('\n')}\n\n${checks}${adviceTexts(report, columns, paint).join('')}`;
 }
 
-/** This check has advice even when it passes. */
-export function adviceText({ repeatsCheck }: CheckReport, columns: number, paint: Paint): string {
-  if (repeatsCheck?.verdict !== 'ok') return '';
-  return `${checkLines(repeatsCheck, columns, paint).join('\n')}\n`;
+/** These checks say something even when they pass. One text for each. */
+export function adviceTexts(
+  { repeatsCheck, keyCheck }: CheckReport,
+  columns: number,
+  paint: Paint,
+): readonly string[] {
+  return [repeatsCheck, keyCheck].flatMap((check) =>
+    check?.verdict === 'ok' ? `${checkLines(check, columns, paint).join('\n')}\n` : [],
+  );
 }
 
 export function healthLines(
