@@ -83,7 +83,6 @@ type WireIdentity = ValueOf<typeof IDENTITY_FIELDS>;
 type WireContent = ValueOf<typeof BODY_FIELDS>['content'];
 
 const BODY = new MessageShape(BODY_FIELDS);
-const COPIED_SIZE_BYTES_MAX = 8_192;
 /** Receivers store each member's uuid permanently. */
 const STORE_UUID_LENGTH_MAX = 36;
 const BOOT_ID_COUNT_MAX = 64;
@@ -203,7 +202,7 @@ function readFrame(bytes: Buffer, frame: FrameFields, expectedSequence: number):
 function keptBytes({ buffer, byteOffset }: Buffer, from: number, to: number): Uint8Array {
   // Never a Buffer, whose `slice` does not copy.
   const entries = new Uint8Array(buffer, byteOffset + from, to - from);
-  const fillsBuffer = to - from > COPIED_SIZE_BYTES_MAX && 2 * (to - from) > buffer.byteLength;
+  const fillsBuffer = 2 * (to - from) > buffer.byteLength;
   return fillsBuffer ? entries : entries.slice();
 }
 
