@@ -3,6 +3,7 @@
  * name server, with access control and TLS.
  *
  * `--groups 1`: broker groups on three machines
+ * `--write`: puts the sums into docs/PERFORMANCE.md
  * `--builds FOLDER,FOLDER`: the `dist/src/bin` of the builds to compare. Their clusters run at the same time.
  */
 import { resolve } from 'node:path';
@@ -11,6 +12,7 @@ import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { owning } from '../test/interop/helpers/owner.ts';
 import { THIS_BUILD } from '../test/upgrade/released-program.ts';
+import { captionOf, cellOf, tableOf, writeSection } from './markdown.ts';
 import { printRow } from './print-row.ts';
 import { proportionalBytesOf, threadsOf } from './process-stats.ts';
 import {
@@ -27,6 +29,7 @@ const { values } = parseArgs({
     'warm-up-seconds': { type: 'string', default: '30' },
     seconds: { type: 'string', default: '20' },
     groups: { type: 'string', default: '1' },
+    write: { type: 'boolean', default: false },
     builds: { type: 'string', default: THIS_BUILD },
   },
 });
@@ -59,7 +62,23 @@ async function watch({ groups }: SecuredGroups): Promise<() => void> {
       printRow(leaders.includes(name) ? `${name}, the leader` : name, cells);
     }
     console.log(`In all: ${total.toFixed(2)} % of a core, ${totalMib.toFixed(0)} MiB\n`);
+    if (values.write) writeSums(total, totalMib);
   };
+}
+
+function writeSums(percent: number, mib: number): void {
+  writeSection({
+    page: 'docs/PERFORMANCE.md',
+    heading: '## An idle cluster',
+    table: tableOf(
+      [
+        ['Broker groups', '% of a core', 'Memory, MiB'],
+        [`${groupCount}`, cellOf(percent), cellOf(mib)],
+      ],
+      0,
+    ),
+    caption: captionOf(`${seconds} s, after ${values['warm-up-seconds']} s`),
+  });
 }
 
 await owning(async (owner) => {

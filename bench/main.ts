@@ -28,8 +28,12 @@ const command = new Command('npm run bench --')
     listOf(SYSTEM_NAMES),
   )
   .option('--stages <stages>', `of ${STAGES}`, listOf(STAGES))
-  .option('--rounds <count>', 'measured rounds', count, 5)
-  .option('--seconds <seconds>', 'the length of a round', positive, 2)
+  .option('--rounds <count>', 'measured rounds (default: 5, or 3 with --scaling)', count)
+  .option(
+    '--seconds <seconds>',
+    'the length of a round (default: 2, or 4 with --scaling)',
+    positive,
+  )
   .option('--warm-up-rounds <count>', 'rounds before the first measured one', count, 12)
   .option('--rate <count>', 'messages a second in the stage latency', count, 1_000)
   .addOption(
@@ -46,8 +50,8 @@ const options = command.opts<{
   only?: (typeof SYSTEM_NAMES)[number][];
   stages?: (typeof STAGES)[number][];
   scaling?: true | ScalingWork[];
-  rounds: number;
-  seconds: number;
+  rounds?: number;
+  seconds?: number;
   warmUpRounds: number;
   rate: number;
 }>();
@@ -55,9 +59,12 @@ if (options.write && [options.only, options.stages, options.scaling].some(Array.
   command.error('error: --write needs a whole run, without a list of systems, stages or works');
 
 progress(`load average ${loadavg()[0]?.toFixed(2)}`);
+// Under a quota, the sends in flight at the end of a round take about a second.
+const defaults =
+  options.scaling === undefined ? { rounds: 5, seconds: 2 } : { rounds: 3, seconds: 4 };
 const rounds = {
-  roundCount: options.rounds,
-  seconds: options.seconds,
+  roundCount: options.rounds ?? defaults.rounds,
+  seconds: options.seconds ?? defaults.seconds,
   warmUpCount: options.warmUpRounds,
 };
 if (options.scaling === undefined) await compare({ ...rounds, pacedPerSecond: options.rate });

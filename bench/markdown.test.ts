@@ -23,10 +23,16 @@ test('withSection() replaces the table and the caption below its heading, and no
   );
 });
 
-test('withSection() refuses a page without the heading, its table or its caption', () => {
+test('withSection() refuses a page without the heading or its table', () => {
   throws(() => withSection('| old |\n', SECTION), /no table below "## Speed"/);
   throws(() => withSection('## Speed\n\n## Size\n\n| old |\n', SECTION), /no table below/);
-  throws(() => withSection('## Speed\n\n| old |\n\nText.\n', SECTION), /no paragraph/);
+});
+
+test('withSection() adds a caption where there is none', () => {
+  equal(
+    withSection('## Speed\n\n| old |\n\nText.\n', SECTION),
+    `## Speed\n\n${SECTION.table}\n\n${SECTION.caption}\n\nText.\n`,
+  );
 });
 
 test('cellOf() keeps three digits and at most one decimal', () => {

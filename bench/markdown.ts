@@ -8,7 +8,7 @@ export interface Section {
   readonly page: string;
   readonly heading: string;
   readonly table: string;
-  /** Replaces the paragraph after the table. */
+  /** The paragraph after the table. It begins with "Measured on". */
   readonly caption?: string;
 }
 
@@ -30,10 +30,10 @@ export function cellOf(figure: number | undefined): string {
 }
 
 /** @param refusedCount sends that failed in the measured rounds */
-export function captionOf(rounds: string, refusedCount: number): string {
+export function captionOf(method: string, refusedCount = 0): string {
   const machine = `${cpus().length} cores of ${cpus()[0]?.model.replaceAll(/\((R|TM)\)/g, '')}`;
-  const refused = refusedCount === 0 ? 'No send failed' : `Sends that failed: ${refusedCount}`;
-  return `Measured on ${machine} with Node.js ${process.versions.node}: ${rounds}. ${refused}.`;
+  const refused = refusedCount === 0 ? '' : ` Sends that failed: ${refusedCount}.`;
+  return `Measured on ${machine} with Node.js ${process.versions.node}: ${method}.${refused}`;
 }
 
 export function withSection(text: string, { page, heading, table, caption }: Section): string {
@@ -42,10 +42,9 @@ export function withSection(text: string, { page, heading, table, caption }: Sec
   const at = blocks.findIndex((block, each) => each > headingAt && /^[|#]/.test(block));
   if (headingAt < 0 || !blocks[at]?.startsWith('|'))
     throw new Error(`${page} has no table below "${heading}"`);
-  if (caption !== undefined && !blocks[at + 1]?.startsWith('Measured on '))
-    throw new Error(`${page} has no paragraph "Measured on ..." after the table of "${heading}"`);
+  const oldCount = blocks[at + 1]?.startsWith('Measured on ') ? 2 : 1;
   const fresh = caption === undefined ? [table] : [table, caption];
-  return `${blocks.toSpliced(at, fresh.length, ...fresh).join('\n\n')}\n`;
+  return `${blocks.toSpliced(at, oldCount, ...fresh).join('\n\n')}\n`;
 }
 
 export function printSection({ page, heading, table, caption }: Section): void {

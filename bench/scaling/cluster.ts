@@ -8,7 +8,13 @@ import type { JavaClient, Servers } from '../peers/java-load.ts';
 import { serversOf } from '../peers/mq-raft.ts';
 import { startSecuredGroups, THREE_MACHINES } from '../secured-cluster.ts';
 
-const TOPICS = [['bench'], ['bench-paced'], ['bench-backlog'], ['bench-fifo', '--type', 'fifo']];
+/** What a classic client sends with a queue selector has the type normal. */
+const TOPICS = [
+  ['bench'],
+  ['bench-paced'],
+  ['bench-backlog'],
+  ['bench-fifo', '--type', 'fifo,normal'],
+];
 
 export interface ScaledCluster {
   readonly groupCount: number;

@@ -21,10 +21,10 @@ import { CpuQuotas } from './cpu-quotas.ts';
 const GROUP_COUNTS = [1, 4];
 const BROKER_CORES = 0.1;
 /** For each broker group and each second of a round: about what it delivers under the quota. */
-const RECEIVED_PER_SECOND = 500;
-const BACKLOG_PER_SECOND = 5_000;
+const RECEIVED_PER_SECOND = 300;
+const BACKLOG_PER_SECOND = 1_000;
 /** Without quotas both clusters carry about as much, so the larger one warms up for longer. */
-const WARM_UP_SECONDS_PER_GROUP = 0.5;
+const WARM_UP_SECONDS_PER_GROUP = 1;
 
 export interface ScalingPlan {
   readonly works: readonly ScalingWork[];
@@ -63,7 +63,7 @@ const WORKS = {
   'classic-consume': {
     title: 'A backlog, to a classic push consumer',
     client: 'RemotingClient',
-    warmUpShare: 0.25,
+    warmUpShare: 0.5,
     prepare: ({ cluster, load }, { seconds }) =>
       load.fillBacklog(cluster.groupCount * Math.ceil(seconds * BACKLOG_PER_SECOND)),
     run: ({ load }, seconds) => load.readBacklog(seconds / 2),
@@ -119,7 +119,9 @@ export async function measureScaling(owner: Owner, plan: ScalingPlan): Promise<S
     const [one = [], four = []] = await alternate(targets, plan.roundCount, take);
     quotas.release();
     refusedCount += [...one, ...four].reduce((sum, { refused }) => sum + refused, 0);
-    rows.push(rowOf(work.title, one, four));
+    const row = rowOf(work.title, one, four);
+    progress(row.join(' | '));
+    rows.push(row);
   }
   return {
     page: 'docs/PERFORMANCE.md',

@@ -7,9 +7,13 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Random;
 import java.util.Set;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -31,13 +35,14 @@ public final class Load {
   static final String PACED_TOPIC = "bench-paced";
   /** Is filled once, and read to its end again and again. So no client fetches messages that are not counted. */
   static final String BACKLOG_TOPIC = "bench-backlog";
-  /** Takes only ordered messages. */
+  /** Has fixed queues if there are several broker groups. */
   static final String FIFO_TOPIC = "bench-fifo";
   static final String WIDE_TOPIC_PREFIX = "bench-wide-";
   static final int QUEUE_COUNT = 4;
   private static final int BODY_SIZE_BYTES = 1024;
   private static final int BATCH_SIZE = 16;
   private static final int MESSAGE_GROUP_COUNT = 1000;
+  private static final int OPENER_COUNT = 4;
   private static final long WAIT_SECONDS_MAX = 90;
   private static final long RETRY_PAUSE_MS = 200;
   private static final long ARRIVAL_POLL_MS = 5;
@@ -176,14 +181,17 @@ public final class Load {
   private int widen(int producerCount, int topicCount) throws Exception {
     List<String> topics = IntStream.range(0, topicCount).mapToObj(at -> WIDE_TOPIC_PREFIX + at).toList();
     Client first = open(topics);
-    for (int at = 0; at < producerCount; at++) {
+    List<Callable<List<Lane>>> openings = IntStream.range(0, producerCount).<Callable<List<Lane>>>mapToObj(at -> () -> {
       List<String> own = topics.subList(at * topicCount / producerCount, (at + 1) * topicCount / producerCount);
       Client producer = at == 0 ? first : first.another(own);
-      for (String topic : own) wideLanes.add(new Lane(producer, topic));
-    }
+      for (String topic : own) awaitSend(producer, topic);
+      return own.stream().map(topic -> new Lane(producer, topic)).toList();
+    }).toList();
+    ExecutorService openers = Executors.newFixedThreadPool(OPENER_COUNT);
+    for (Future<List<Lane>> opened : openers.invokeAll(openings)) wideLanes.addAll(opened.get());
+    openers.shutdown();
     // Otherwise a producer's sends would follow each other, and share a packet.
     Collections.shuffle(wideLanes, new Random(1));
-    for (Lane lane : wideLanes) awaitSend(lane.client(), lane.topic());
     return topicCount;
   }
 
@@ -248,7 +256,7 @@ public final class Load {
   private void awaitSend(Client sender, String topic) throws Exception {
     for (long endNs = deadlineNs(); ; Thread.sleep(RETRY_PAUSE_MS)) {
       CompletableFuture<Throwable> outcome = new CompletableFuture<>();
-      sendOne(sender, new Outgoing(topic, "key-" + keyCount++, null, body), outcome::complete);
+      sendOne(sender, new Outgoing(topic, "first-" + System.nanoTime(), null, body), outcome::complete);
       Throwable failure = outcome.get(WAIT_SECONDS_MAX, TimeUnit.SECONDS);
       if (failure == null) return;
       if (System.nanoTime() > endNs) throw new IllegalStateException("No send succeeded", failure);
