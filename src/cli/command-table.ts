@@ -21,6 +21,7 @@ const COMMANDS: Record<string, Record<string, () => Promise<AddCommand>>> = {
     quota: async () => (await import('./quota/quota.ts')).addQuotaCommand,
     top: async () => (await import('./top/top.ts')).addTopCommand,
     bench: async () => (await import('./bench/bench.ts')).addBenchCommand,
+    prove: async () => (await import('./prove/prove.ts')).addProveCommand,
     'support-bundle': async () =>
       (await import('./support/support-bundle.ts')).addSupportBundleCommand,
     user: async () => (await import('./user/user.ts')).addUserCommand,

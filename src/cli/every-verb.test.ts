@@ -505,8 +505,9 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
 };
 /** It goes to no cluster: it makes one (test/interop/cli/dev-cycle.test.ts). */
 const MAKES_ONE = ['dev'];
-/** They need several broker groups, and run against real ones. */
+/** They need processes or several broker groups, and run against real ones. */
 const WITH_GROUPS: Readonly<Record<string, string>> = {
+  prove: 'interop/prove/prove',
   'catalogue rejoin': 'interop/broker-groups/moving-commands',
   'catalogue settle': 'upgrade/two-groups-catalogue',
   'catalogue show': 'upgrade/two-groups-catalogue',

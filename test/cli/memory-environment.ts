@@ -33,6 +33,7 @@ import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
 import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { aGroupRoute, aNodeReport, MemoryCluster, MemoryNameServer } from './memory-cluster.ts';
+import { memoryLoadClient } from './memory-load-client.ts';
 
 // Reading modules takes real time, during which a manual clock would run ahead.
 await loadCommands();
@@ -144,6 +145,17 @@ export class MemoryTerminal {
       },
       openAdmin: (target, timeoutMs, group) => this.#admin(target, timeoutMs, group),
       askKeys: async () => ({ keyCount: 0, fingerprints: [] }),
+      openLoadClient: ({ timeoutMs }) =>
+        memoryLoadClient(
+          this.environment().openClient({ kind: 'nameServers', addresses: [] }, timeoutMs),
+        ),
+      processes: {
+        ownId: 1,
+        coreCount: 2,
+        runs: () => false,
+        startLoader: () => assert.fail('there are no processes in memory'),
+        openDev: async () => null,
+      },
       openBackupNode: (address, name) => this.backupNode(address, name),
       openBucket: (url) => assert.fail(`${url} is not in memory`),
       openStream: (address) => this.openStream(address),

@@ -6,6 +6,8 @@
 import type { Duplex } from 'node:stream';
 import type { AdminClient } from '../../client/admin-client.ts';
 import type { BackupNodeClient } from '../../client/backup-client.ts';
+import type { LoadClient, LoadTarget } from '../../client/load/load-client.ts';
+import type { LoaderPlan, RemoteLoader } from '../../client/load/loader.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import type { VerifyClient } from '../../client/verify-client.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -71,6 +73,25 @@ export class UserFileError extends Error {
   override readonly name = 'UserFileError';
 }
 
+/** The supervisor of a local cluster. Closing restores every node. */
+export interface DevControl {
+  /** @returns a clause describing the failure; null on success */
+  ask(action: 'kill' | 'pause' | 'restore', nodeId: string): Promise<string | null>;
+  close(): void;
+}
+
+/** The processes of this machine. */
+export interface Processes {
+  readonly ownId: number;
+  readonly coreCount: number;
+  /** Whether this is another process that still runs the command. */
+  runs(id: number, command: string): boolean;
+  /** The loader connects with the TLS and credentials of this process. */
+  startLoader(plan: LoaderPlan): RemoteLoader;
+  /** @returns null if no local cluster runs in the directory */
+  openDev(directory: string): Promise<DevControl | null>;
+}
+
 export interface CliEnvironment {
   readonly stdout: Output;
   readonly stderr: Output;
@@ -95,6 +116,9 @@ export interface CliEnvironment {
   openAdmin(target: Target, timeoutMs: number, group: string | null): AdminClient;
   /** Which of these cluster keys a name server accepts. Rejects with NameServerUnavailable. */
   askKeys(address: string, fingerprints: readonly string[], timeoutMs: number): Promise<KeysKnown>;
+  /** The caller closes the client. */
+  openLoadClient(target: LoadTarget): LoadClient;
+  readonly processes: Processes;
   /** The caller closes the client. @param raftAddress the address of a node */
   openBackupNode(raftAddress: string, name: string): BackupNodeClient;
   /** @param url `s3://bucket/prefix` */

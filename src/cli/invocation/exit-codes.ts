@@ -18,6 +18,8 @@ export const CLI_EXIT = {
   declined: 10,
   /** No leader, or no node reachable; nothing was changed. */
   unavailable: 11,
+  /** `prove` has too little evidence for a verdict. */
+  inconclusive: 12,
   interrupted: 130,
 } as const;
 export type CliExit = (typeof CLI_EXIT)[keyof typeof CLI_EXIT];
@@ -35,6 +37,7 @@ export const EXIT_MEANINGS: readonly (readonly [CliExit, string])[] = [
   [CLI_EXIT.conflict, 'the membership or plan has changed; nothing was changed'],
   [CLI_EXIT.declined, 'declined by the user'],
   [CLI_EXIT.unavailable, 'no leader, or no node reachable; nothing was changed'],
+  [CLI_EXIT.inconclusive, 'prove has too little evidence for a verdict'],
   [CLI_EXIT.interrupted, 'interrupted'],
 ];
 

@@ -12,7 +12,7 @@ export function noteAbsence({ note, silentGroups }: Invocation, text: string): v
 const UNASKED = 'not asked: --endpoints reaches one broker group; use --namesrv';
 
 /** The other broker groups of a cluster whose nodes were given by address. Empty if the nodes cannot tell. */
-async function unaskedGroups({ client, signal }: Invocation): Promise<readonly string[]> {
+export async function unaskedGroups({ client, signal }: Invocation): Promise<readonly string[]> {
   const { directory } = client();
   if (!directory.isFixed) return [];
   try {

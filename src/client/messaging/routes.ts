@@ -25,6 +25,10 @@ export interface RoutesOptions extends ChannelOptions {
   readonly seeds: readonly string[];
   readonly timeoutMs: number;
   readonly clock: Clock;
+  /** Route queries say which address was dialled. RocketMQ's proxy builds its routes from that. */
+  readonly namesAccessPoint?: boolean;
+  /** Calls go only to the seeds, if the route has any of them. */
+  readonly keepsToSeeds?: boolean;
 }
 
 interface KnownRoute {
@@ -124,7 +128,9 @@ export class Routes {
       (address, limits) =>
         this.channelTo(address).call<Answer & { readonly messageQueues: readonly MessageQueue[] }>(
           'queryRoute',
-          request,
+          this.#options.namesAccessPoint
+            ? { ...request, endpoints: endpointsOf(address) }
+            : request,
           limits,
         ),
     );
@@ -133,6 +139,9 @@ export class Routes {
       const [address] = queue.broker?.endpoints?.addresses ?? [];
       return address === undefined ? [] : [{ address: `${address.host}:${address.port}`, queue }];
     });
+    const { keepsToSeeds, seeds } = this.#options;
+    const near = keepsToSeeds ? places.filter(({ address }) => seeds.includes(address)) : [];
+    if (near.length > 0) return near;
     return places.length > 0
       ? places
       : new MessagingError(null, `No node serves topic "${topic}" now`);
@@ -176,6 +185,14 @@ export class Routes {
   }
 }
 
+function endpointsOf(address: string): object {
+  const at = address.lastIndexOf(':');
+  const host = address.slice(0, at);
+  const scheme = /^[\d.]+$/.test(host) ? IPV4 : DOMAIN_NAME;
+  return { scheme, addresses: [{ host, port: Number(address.slice(at + 1)) }] };
+}
+
+const [IPV4, DOMAIN_NAME] = [1, 3];
 const NEVER = new AbortController().signal;
 
 export interface CallTimes {

@@ -89,8 +89,12 @@ export class DevDirectory {
 /** The pid of the process that runs the cluster, or null. */
 export function runningSupervisor(record: DevRecord | null): number | null {
   const pid = record?.pid ?? null;
-  if (pid === null || pid === process.pid || !isAlive(pid)) return null;
-  return isSomethingElse(pid) ? null : pid;
+  return pid !== null && runsCommand(pid, 'dev') ? pid : null;
+}
+
+/** Whether this is another process that still runs the command. */
+export function runsCommand(pid: number, command: string): boolean {
+  return pid !== process.pid && isAlive(pid) && !isSomethingElse(pid, command);
 }
 
 function isAlive(pid: number): boolean {
@@ -104,9 +108,9 @@ function isAlive(pid: number): boolean {
 }
 
 /** After a crash the pid may have been reused by another program. Only Linux reveals that. */
-function isSomethingElse(pid: number): boolean {
+function isSomethingElse(pid: number, command: string): boolean {
   const path = `/proc/${pid}/cmdline`;
   if (!existsSync(path)) return false;
   const words = readFileSync(path, 'utf8').split('\0');
-  return !words.includes('dev');
+  return !words.includes(command);
 }

@@ -117,6 +117,13 @@ export class LocalCluster {
     return child.exited;
   }
 
+  /** Pauses or resumes a node. @returns whether it runs */
+  signal(id: string, signal: 'SIGSTOP' | 'SIGCONT'): boolean {
+    const child = this.#children.get(id);
+    if (child?.isRunning === true) child.kill(signal);
+    return child?.isRunning === true;
+  }
+
   /** Whether the children keep this process alive. */
   hold(isHeld: boolean): void {
     for (const child of this.#children.values()) child.hold(isHeld);
@@ -170,7 +177,9 @@ export class LocalCluster {
         child.kill('SIGKILL');
       }
     });
-    for (const child of children) child.kill('SIGTERM');
+    // A paused process would not hear the signal.
+    for (const signal of ['SIGCONT', 'SIGTERM'] as const)
+      for (const child of children) child.kill(signal);
     await Promise.all(children.map(({ exited }) => exited));
     timer.cancel();
     return killed;

@@ -25,6 +25,7 @@ import { choosePorts } from '../../io/node/ports.ts';
 import type { Child, ChildExit } from '../../io/node/process/child-processes.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import { applyAutoCreation, isSettled } from './dev-client.ts';
+import { serveDevControl } from './dev-control.ts';
 import { DevDirectory, runningSupervisor } from './dev-directory.ts';
 import { sizeOf } from './dev-size.ts';
 import { addStandby, signAsOperator, standbysToJoin } from './dev-standbys.ts';
@@ -146,6 +147,7 @@ class Dev {
   readonly #clients: readonly MqClient[];
   readonly #restarts = new Map<string, number>();
   #stopListening: (() => void) | null = null;
+  #closeControl: (() => void) | null = null;
 
   constructor(directory: DevDirectory, plan: DevPlan, options: DevOptions, world: DevWorld) {
     this.#directory = directory;
@@ -177,6 +179,11 @@ class Dev {
       await this.#stop();
       return interrupted.aborted ? CLI_EXIT.interrupted : CLI_EXIT.failure;
     }
+    this.#closeControl = serveDevControl(
+      this.#directory.path,
+      (action, id) => this.#obey(action, id),
+      (line) => this.#say(line),
+    );
     this.#show(status);
     this.#stopListening = this.#options.json ? null : this.#world.onEnter(() => this.#onEnter());
     await this.#watch(status);
@@ -187,6 +194,7 @@ class Dev {
   /** Call it on every exit path, so that no child is left. */
   close(): void {
     this.#stopListening?.();
+    this.#closeControl?.();
     this.#cluster.killAll();
     for (const client of this.#clients) client.close();
   }
@@ -322,27 +330,43 @@ class Dev {
       this.#say(`${id} ended ${count} times and is not started again; see its log`);
       return;
     }
-    this.#world.clock.setTimer(RESTART_DELAY_MS, () => this.#startAgain(id));
+    this.#world.clock.setTimer(RESTART_DELAY_MS, () => void this.#startAgain(id));
   }
 
   #onEnter(): void {
-    for (const id of this.#cluster.stoppedNodes()) this.#startAgain(id);
+    for (const id of this.#cluster.stoppedNodes()) void this.#startAgain(id);
   }
 
-  #startAgain(id: string): void {
-    if (this.#world.interrupted.aborted) return;
+  /** Carries out a request of `mq-raft prove`. */
+  async #obey(action: string, id: string): Promise<string | null> {
+    if (!this.#plan.nodes.some((node) => node.id === id)) return `there is no node ${id}`;
+    if (action === 'restore') {
+      if (this.#cluster.signal(id, 'SIGCONT')) return null;
+      return (await this.#startAgain(id)) ? null : `${id} did not start`;
+    }
+    if (action !== 'kill' && action !== 'pause') return `there is no action ${action}`;
+    this.#say(`prove ${action}s ${id}`);
+    const isDone =
+      action === 'kill'
+        ? (await this.#cluster.kill(id)) !== null
+        : this.#cluster.signal(id, 'SIGSTOP');
+    return isDone ? null : `${id} does not run`;
+  }
+
+  /** Only a bug rejects, and ends the process as an unhandled rejection. @returns whether the node runs */
+  async #startAgain(id: string): Promise<boolean> {
+    if (this.#world.interrupted.aborted) return false;
     this.#say(`starting ${id} again`);
-    this.#cluster.startNode(id).then(
-      () => {
-        const pid = this.#cluster.nodes().find((node) => node.id === id)?.pid;
-        this.#say(`${id} runs again, as process ${pid}`);
-      },
-      (error: unknown) => {
-        // Anything else is a bug and ends the process as an unhandled rejection.
-        if (!(error instanceof ChildFailed)) throw error;
-        this.#sayFailed(error);
-      },
-    );
+    try {
+      await this.#cluster.startNode(id);
+    } catch (error) {
+      if (!(error instanceof ChildFailed)) throw error;
+      this.#sayFailed(error);
+      return false;
+    }
+    const pid = this.#cluster.nodes().find((node) => node.id === id)?.pid;
+    this.#say(`${id} runs again, as process ${pid}`);
+    return true;
   }
 
   #sayFailed(error: ChildFailed): void {

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { homedir, hostname, tmpdir, userInfo } from 'node:os';
+import { availableParallelism, homedir, hostname, tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { createSecureContext } from 'node:tls';
@@ -24,6 +24,7 @@ import { runCli } from '../../cli/main.ts';
 import { AdminClient, createAdminCallClient } from '../../client/admin-client.ts';
 import { createBackupNode } from '../../client/backup-client.ts';
 import { actingAs, createBrokerCallClient } from '../../client/broker-call-client.ts';
+import { GrpcLoadClient } from '../../client/load/load-client.ts';
 import { MqClient } from '../../client/mq-client.ts';
 import { NameServerClient } from '../../client/name-server-client.ts';
 import { NodeDirectory } from '../../client/node-directory.ts';
@@ -40,14 +41,27 @@ import {
 } from '../../io/node/tls/certificate-pair.ts';
 import { readPem } from '../../io/node/tls/certificate-watcher.ts';
 import { tlsChannelCredentials } from '../../io/node/tls/tls-channel.ts';
-import { setNodeCredentials, setNodeSigner } from '../../io/node-channel.ts';
+import {
+  nodeCredentials,
+  nodeHeaders,
+  setNodeCredentials,
+  setNodeSigner,
+} from '../../io/node-channel.ts';
 import { signedHeaders } from '../../protocol/security/signature.ts';
 import type { KvStore } from '../../store/state/kv/kv-store.ts';
 import { openDevAdmin, openDevClient } from '../dev/dev-client.ts';
+import { openDevControl } from '../dev/dev-control.ts';
+import { runsCommand } from '../dev/dev-directory.ts';
 import type { DevWorld } from '../dev/run-dev.ts';
 import { saveCodeCache } from '../process/code-cache.ts';
 import { VERSION } from '../process/version.ts';
 import { startedAs } from './launch-command.ts';
+import {
+  LOAD_PROCESS_ARGUMENT,
+  runLoadProcess,
+  type Security,
+  startLoadProcess,
+} from './load-process.ts';
 import { openRocketMqStream } from './rocketmq-stream.ts';
 import { userFiles, userInput } from './user-files.ts';
 
@@ -209,6 +223,44 @@ function onEnter(listener: () => void): (() => void) | null {
   };
 }
 
+/** The identity of this process, which its load processes share. */
+function connections() {
+  const clientId = `mq-raft-cli@${hostname()}@${process.pid}`;
+  const security: Security = { tls: null, credentials: null };
+  return {
+    clientId,
+    connectWithTls: (choice) => {
+      connectWithTls(choice);
+      security.tls = choice;
+    },
+    signAs: (credentials) => {
+      security.credentials = credentials;
+      setNodeSigner(() =>
+        'token' in credentials
+          ? { authorization: `Bearer ${credentials.token}` }
+          : signedHeaders(credentials, clock.wallMs()),
+      );
+    },
+    openLoadClient: (target) =>
+      new GrpcLoadClient({
+        ...target,
+        // A header takes ASCII only.
+        clientId: encodeURI(clientId),
+        credentials: nodeCredentials(),
+        sign: nodeHeaders,
+        clock,
+        newId,
+      }),
+    processes: {
+      ownId: process.pid,
+      coreCount: availableParallelism(),
+      runs: runsCommand,
+      startLoader: (plan) => startLoadProcess(plan, security),
+      openDev: openDevControl,
+    },
+  } satisfies Partial<CliEnvironment>;
+}
+
 function environmentOf(
   disk: NodeDisk,
   first: AbortController,
@@ -234,20 +286,13 @@ function environmentOf(
   return {
     ...common,
     interrupted: first.signal,
-    clientId: `mq-raft-cli@${hostname()}@${process.pid}`,
+    ...connections(),
     newId,
     openClient: (target, timeoutMs) => {
       const directory = directoryOf(target, timeoutMs);
       const connect = (address: string) => actingAs(actor, createBrokerCallClient(address));
       return new MqClient({ directory, connect, clock, timeoutMs });
     },
-    connectWithTls,
-    signAs: (credentials) =>
-      setNodeSigner(() =>
-        'token' in credentials
-          ? { authorization: `Bearer ${credentials.token}` }
-          : signedHeaders(credentials, clock.wallMs()),
-      ),
     openAdmin: (target, timeoutMs, group) => openAdmin(target, timeoutMs, group),
     askKeys,
     openBackupNode: (address, name) => createBackupNode(address, name, clock),
@@ -298,6 +343,10 @@ export async function runCliProcess(): Promise<void> {
   const [first, second] = [new AbortController(), new AbortController()];
   // One listener for each call under way, which `send --in-flight` bounds.
   setMaxListeners(0, first.signal, second.signal);
+  const disk = new NodeDisk({ keepsFilesOpen: true });
+  const environment = environmentOf(disk, first, second);
+  if (process.argv[2] === LOAD_PROCESS_ARGUMENT && process.connected)
+    return runLoadProcess(environment);
   let firstAtMs = 0;
   const onSignal = (): void => {
     const nowMs = clock.monotonicMs();
@@ -312,8 +361,7 @@ export async function runCliProcess(): Promise<void> {
   };
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);
   onOrphaned(() => first.abort(new Interrupted()));
-  const disk = new NodeDisk({ keepsFilesOpen: true });
-  process.exitCode = await runCli(process.argv.slice(2), environmentOf(disk, first, second));
+  process.exitCode = await runCli(process.argv.slice(2), environment);
   await disk.close();
   // Output to a pipe is written asynchronously: wait for it, then end whatever still listens.
   await Promise.all([drained(process.stdout), drained(process.stderr)]);

@@ -1,7 +1,7 @@
 /** A group of three, each node's data on a disk of its own whose power can be cut. */
 import type { Owner } from './owner.ts';
 import { CuttableDisk, powerCutObstacle } from './power-cut.ts';
-import { TestCluster } from './test-cluster.ts';
+import { TestCluster, type TestClusterOptions } from './test-cluster.ts';
 
 export const NODE_IDS = ['n1', 'n2', 'n3'] as const;
 
@@ -14,7 +14,10 @@ export interface CuttableCluster {
   cut(nodeIds: readonly string[]): Promise<void>;
 }
 
-export async function startCuttableCluster(owner: Owner): Promise<CuttableCluster> {
+export async function startCuttableCluster(
+  owner: Owner,
+  options: TestClusterOptions = {},
+): Promise<CuttableCluster> {
   const disks = new Map<string, CuttableDisk>();
   for (const nodeId of NODE_IDS) {
     const disk = new CuttableDisk(nodeId);
@@ -22,7 +25,7 @@ export async function startCuttableCluster(owner: Owner): Promise<CuttableCluste
     disks.set(nodeId, disk);
   }
   const directoryOf = (nodeId: string): string => `${disks.get(nodeId)!.mountPoint}/data`;
-  const cluster = await TestCluster.start({ directoryOf });
+  const cluster = await TestCluster.start({ ...options, directoryOf });
   owner.after(() => cluster.close());
   return {
     cluster,

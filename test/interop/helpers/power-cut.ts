@@ -40,13 +40,17 @@ export class CuttableDisk {
   readonly #image: string;
   #isMounted = false;
 
-  constructor(name: string, fileSystem: FileSystem = 'ext4') {
+  constructor(
+    name: string,
+    fileSystem: FileSystem = 'ext4',
+    sizeBytes: number = IMAGE_SIZE_BYTES[fileSystem],
+  ) {
     this.#directory = mkdtempSync(join(tmpdir(), `mq-raft-disk-${name}-`));
     this.#image = join(this.#directory, 'image');
     this.mountPoint = join(this.#directory, 'mount');
     mkdirSync(this.mountPoint);
     writeFileSync(this.#image, '');
-    truncateSync(this.#image, IMAGE_SIZE_BYTES[fileSystem]);
+    truncateSync(this.#image, sizeBytes);
     try {
       run(`mkfs.${fileSystem}`, '-q', this.#image);
       this.mount();

@@ -104,10 +104,11 @@ export async function putTopic(
   nameServer: string,
   topic: string,
   settings: TopicSettings = {},
+  brokerPort = portOf(nameServer) + PORT.broker,
 ): Promise<void> {
   const fixed = { defaultTopic: 'TBW102', topicFilterType: 'SINGLE_TAG', order: 'false' };
   const fields = { topic, ...fixed, readQueueNums: 2, writeQueueNums: 2, perm: 6, ...settings };
-  const answer = await ask(portOf(nameServer) + PORT.broker, REQUEST_CODE.putTopic, fields);
+  const answer = await ask(brokerPort, REQUEST_CODE.putTopic, fields);
   equal(answer.code, 0, answer.remark ?? '');
   await untilRouted(nameServer, topic);
 }
@@ -117,9 +118,10 @@ export async function putGroup(
   nameServer: string,
   groupName: string,
   settings: object = {},
+  brokerPort = portOf(nameServer) + PORT.broker,
 ): Promise<void> {
   const body = Buffer.from(JSON.stringify({ groupName, ...settings }));
-  const answer = await ask(portOf(nameServer) + PORT.broker, REQUEST_CODE.putGroup, {}, body);
+  const answer = await ask(brokerPort, REQUEST_CODE.putGroup, {}, body);
   equal(answer.code, 0, answer.remark ?? '');
 }
 
@@ -129,7 +131,7 @@ async function untilRouted(nameServer: string, topic: string): Promise<void> {
   await waitFor(`the route of ${topic} at RocketMQ`, isRouted, TIMEOUT_MS);
 }
 
-async function ask(
+export async function ask(
   port: number,
   code: number,
   fields: Readonly<Record<string, string | number>>,

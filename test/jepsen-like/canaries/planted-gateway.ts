@@ -44,6 +44,13 @@ function commitsAlways(gateway: Gateway): Gateway {
 
 function acknowledgesLater(gateway: Gateway): Gateway {
   return withOverrides(gateway, {
+    // The clients' own ports come in here.
+    call: async (request, context) => {
+      if (request.kind !== 'ack') return gateway.call(request, context);
+      const later = { ...context, signal: new AbortController().signal };
+      setTimeout(() => void Promise.allSettled([gateway.call(request, later)]), ACK_DELAY_MS);
+      return { kind: 'acked', outcomes: request.handles.map(() => 'ok' as const) };
+    },
     answer: async (call, signal) => {
       const { request } = call;
       if (request.kind !== 'ack' || !isFromClient(call)) return gateway.answer(call, signal);
