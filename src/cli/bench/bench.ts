@@ -1,10 +1,12 @@
 /** `mq-raft bench produce|consume|end-to-end`: throughput and latency of a running cluster. */
 import { type Command, Option } from 'commander';
 import { KIB } from '../../base/sizes.ts';
+import { clientPortsOf } from '../../client/load/client-ports.ts';
+import { MessagingError } from '../../client/messaging/messaging-error.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
-import { usageError } from '../invocation/cli-error.ts';
+import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import {
   type Invocation,
@@ -23,6 +25,7 @@ const DURATION_MS_DEFAULT = 10_000;
 const COUNT_MAX = 1_000_000_000;
 const PARALLEL_MAX = 1_024;
 const ATTEMPTS = 16;
+const FIRST_SERVER_CODE = 50_000;
 const NAME_SUFFIX_LENGTH = 8;
 
 interface BenchOptions {
@@ -120,6 +123,7 @@ async function planOf(
   return {
     mode,
     brokerGroup: chosen.group,
+    seeds: await clientPortsOf(client, chosen.group),
     topic: topic ?? name,
     isTopicTemporary: topic === undefined,
     consumerGroup: name,
@@ -176,7 +180,10 @@ async function measure(invocation: Invocation, plan: BenchPlan): Promise<LoadRes
   const { brokerGroup, consumerGroup, isTopicTemporary, mode, topic } = plan;
   const { clock, stderr } = invocation.environment;
   const client = invocation.client();
-  const load = new Load(invocation, plan);
+  const { timeoutMs } = invocation;
+  const target = { seeds: plan.seeds, timeoutMs, isForeign: false, keepsToSeeds: true };
+  const loadClient = invocation.environment.openLoadClient(target);
+  const load = new Load(invocation, loadClient, plan);
   const progress = new Progress(stderr, clock, () => load.progressText());
   try {
     if (mode === 'produce') return await load.produce();
@@ -198,9 +205,22 @@ async function measure(invocation: Invocation, plan: BenchPlan): Promise<LoadRes
     }
     if (isTopicTemporary) await load.produce();
     return await load.consume();
+  } catch (error) {
+    throw error instanceof MessagingError ? cliErrorOf(error, plan) : error;
   } finally {
     progress.stop();
+    loadClient.close();
   }
+}
+
+function cliErrorOf({ code, message }: MessagingError, { mode, seeds }: BenchPlan): CliError {
+  const isUnanswered = code === null || code >= FIRST_SERVER_CODE;
+  return new CliError({
+    exit: isUnanswered ? CLI_EXIT.unknown : CLI_EXIT.refused,
+    what: `bench ${mode}: ${isUnanswered ? 'outcome unknown, no answer in time' : 'refused by the broker'}`,
+    why: message,
+    todo: isUnanswered ? `check that this machine reaches ${seeds.join(', ')}` : null,
+  });
 }
 
 /** A failure here is reported, and does not hide the result or the error of the run. */
@@ -223,8 +243,9 @@ async function cleanUp(
 }
 
 const HELP = `
-The load is real: messages are replicated and synced like any other, and use
-disk space until retention removes them. The temporary topic and consumer group
-are deleted afterwards, even after Ctrl-C. Other consumer groups are unaffected.
+The load is real: messages go through the clients' gRPC port, are replicated and
+synced, and use disk space until retention removes them. The temporary topic and
+consumer group are deleted afterwards, even after Ctrl-C. Other consumer groups
+are unaffected.
 
 Examples:`;

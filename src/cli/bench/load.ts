@@ -5,14 +5,9 @@
 import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { SECOND_MS } from '../../base/durations.ts';
+import type { Delivery, LoadClient, LoadMessage, Poll } from '../../client/load/load-client.ts';
 import type { Clock } from '../../io/clock.ts';
 import { delay } from '../../io/pause.ts';
-import type {
-  AnswerTo,
-  BrokerRequest,
-  DeliveredMessage,
-  OutgoingMessage,
-} from '../../protocol/broker-api.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { type Measurement, Meter } from './meter.ts';
 
@@ -28,6 +23,8 @@ const SEQUENCE_DIGITS = 10;
 
 export interface LoadPlan {
   readonly brokerGroup: string;
+  /** The clients' ports of that broker group. */
+  readonly seeds: readonly string[];
   readonly topic: string;
   readonly consumerGroup: string;
   /** The run ends at the first of these two limits; either may be infinite. */
@@ -49,7 +46,7 @@ export interface LoadResult {
 }
 
 export class Load {
-  readonly #invocation: Invocation;
+  readonly #client: LoadClient;
   readonly #clock: Clock;
   readonly #plan: LoadPlan;
   readonly #idPrefix: string;
@@ -58,8 +55,8 @@ export class Load {
   #sent: Meter | null = null;
   #received: Meter | null = null;
 
-  constructor(invocation: Invocation, plan: LoadPlan) {
-    this.#invocation = invocation;
+  constructor(invocation: Invocation, client: LoadClient, plan: LoadPlan) {
+    this.#client = client;
     this.#clock = invocation.environment.clock;
     this.#plan = plan;
     this.#idPrefix = invocation.environment.newId().slice(0, -SEQUENCE_DIGITS);
@@ -93,7 +90,7 @@ export class Load {
       const batchSize = Math.min(RECEIVE_BATCH_SIZE, count - claimedCount);
       if (batchSize === 0 || sinceMs >= endAtMs) return false;
       claimedCount += batchSize;
-      const messages = await this.#receive(batchSize);
+      const messages = await this.#client.receive(this.#poll(batchSize));
       claimedCount -= batchSize - messages.length;
       await this.#acknowledge(messages);
       for (const { body } of messages) meter.record(sinceMs, body.length);
@@ -112,13 +109,13 @@ export class Load {
     let activeAtMs = 0;
     let duplicateCount = 0;
     const consuming = this.#repeat(this.#plan.consumerCount, async () => {
-      const messages = await this.#receive(RECEIVE_BATCH_SIZE);
-      const own = messages.filter(({ messageId }) => messageId.startsWith(this.#idPrefix));
-      for (const { messageId, body } of own) {
-        const sinceMs = pending.get(messageId);
+      const messages = await this.#client.receive(this.#poll(RECEIVE_BATCH_SIZE));
+      const own = messages.filter(({ id }) => id.startsWith(this.#idPrefix));
+      for (const { id, body } of own) {
+        const sinceMs = pending.get(id);
         if (sinceMs === undefined) duplicateCount++;
         else meter.record(sinceMs, body.length);
-        pending.delete(messageId);
+        pending.delete(id);
       }
       await this.#acknowledge(messages);
       const nowMs = this.#clock.monotonicMs();
@@ -152,8 +149,8 @@ export class Load {
       const messages = Array.from({ length }, () => this.#message(next++, body));
       if (dueAtMs > nowMs && !(await this.#sleep(dueAtMs - nowMs))) return false;
       const sinceMs = Math.min(dueAtMs, this.#clock.monotonicMs());
-      for (const { messageId } of messages) pending?.set(messageId, sinceMs);
-      await this.#ask({ kind: 'send', messages });
+      for (const { id } of messages) pending?.set(id, sinceMs);
+      await this.#client.send(messages);
       for (const message of messages) meter.record(sinceMs, message.body.length);
       return true;
     });
@@ -178,51 +175,17 @@ export class Load {
     return !this.#stop.aborted;
   }
 
-  #message(sequence: number, body: Uint8Array): OutgoingMessage {
-    return {
-      topic: this.#plan.topic,
-      messageId: this.#idPrefix + String(sequence).padStart(SEQUENCE_DIGITS, '0'),
-      body,
-      bodyEncoding: 'identity',
-      tag: 'mq-raft-bench',
-      keys: [],
-      userProperties: {},
-      bornTimestampMs: this.#clock.wallMs(),
-      bornHost: '127.0.0.1:0',
-      traceContext: null,
-    };
+  #message(sequence: number, body: Uint8Array): LoadMessage {
+    const id = this.#idPrefix + String(sequence).padStart(SEQUENCE_DIGITS, '0');
+    return { topic: this.#plan.topic, id, body, tag: 'mq-raft-bench' };
   }
 
-  async #receive(batchSize: number): Promise<readonly DeliveredMessage[]> {
-    const { environment } = this.#invocation;
-    const { consumerGroup, topic } = this.#plan;
-    const answer = await this.#ask({
-      kind: 'receive',
-      group: consumerGroup,
-      topic,
-      batchSize,
-      filter: { tags: [] },
-      invisibleMs: INVISIBLE_MS,
-      autoRenew: false,
-      waitMs: POLL_MS,
-      clientId: environment.clientId,
-      attemptId: environment.newId(),
-    });
-    return answer.messages;
+  #poll(count: number): Poll {
+    const { consumerGroup: group, topic } = this.#plan;
+    return { group, topic, count, invisibleMs: INVISIBLE_MS, waitMs: POLL_MS };
   }
 
-  async #acknowledge(messages: readonly DeliveredMessage[]): Promise<void> {
-    if (messages.length === 0) return;
-    const { consumerGroup, topic } = this.#plan;
-    await this.#ask({
-      kind: 'ack',
-      group: consumerGroup,
-      topic,
-      handles: messages.map(({ handle }) => handle),
-    });
-  }
-
-  #ask<R extends BrokerRequest>(request: R): Promise<AnswerTo<R>> {
-    return this.#invocation.client().askGroup(this.#plan.brokerGroup, request);
+  async #acknowledge(messages: readonly Delivery[]): Promise<void> {
+    if (messages.length > 0) await this.#client.acknowledge(this.#poll(messages.length), messages);
   }
 }
