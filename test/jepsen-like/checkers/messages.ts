@@ -1,14 +1,16 @@
 /** Every acknowledged message is there, once, whole, in one place; and nothing is there that was refused. */
 import type { Evidence } from '../history/evidence.ts';
+import { replayMessages } from './replay.ts';
 import { keptFrom, Sightings } from './sightings.ts';
 import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
 
 export function checkMessages(evidence: Evidence): Verdict {
   const sightings = Sightings.of(evidence);
+  const replayed = replayMessages(sightings);
   const anomalies: Anomaly[] = [
-    ...missing(sightings, keptFrom(evidence)),
+    ...missing(replayed.owed, sightings, keptFrom(evidence)),
+    ...replayed.anomalies,
     ...misplaced(sightings),
-    ...unexpected(sightings),
     ...tornBatches(sightings),
   ];
   const acknowledged = [...sightings.sendings.values()].filter(({ isOk }) => isOk).length;
@@ -29,12 +31,13 @@ export function checkMessages(evidence: Evidence): Verdict {
  * start may be gone; but brokers of a run go by size, and by size nothing goes that a group has left to consume.
  */
 function missing(
-  { sendings, received, placesOf, physicalOf, highest }: Sightings,
+  owed: readonly string[],
+  { sendings, placesOf, physicalOf, highest }: Sightings,
   keptFromOffset: number,
 ): readonly Anomaly[] {
   const anomalies: Anomaly[] = [];
-  for (const [name, { isOk, topic }] of sendings) {
-    if (!isOk || received.has(name)) continue;
+  for (const name of owed) {
+    const topic = sendings.get(name)?.topic;
     const [place] = placesOf.get(name)?.values() ?? [];
     // The official client tells no places: what is on no disk may have been given, acknowledged and removed.
     if (place === undefined && !physicalOf.has(name) && keptFromOffset > 0) continue;
@@ -50,42 +53,11 @@ function missing(
   return anomalies;
 }
 
-function misplaced({ placesOf, idsAt }: Sightings): readonly Anomaly[] {
+function misplaced({ idsAt }: Sightings): readonly Anomaly[] {
   const anomalies: Anomaly[] = [];
-  for (const [name, places] of placesOf) {
-    if (places.size < 2) continue;
-    anomalies.push({
-      kind: 'duplicate',
-      what: `${name} is at ${[...places.keys()].join(' and ')}`,
-    });
-  }
   for (const [at, ids] of idsAt) {
     if (ids.size < 2) continue;
     anomalies.push({ kind: 'inconsistent-offsets', what: `${at} is ${[...ids].join(' and ')}` });
-  }
-  return anomalies;
-}
-
-function unexpected({ receives, sendings }: Sightings): readonly Anomaly[] {
-  const anomalies: Anomaly[] = [];
-  const told = new Set<string>();
-  for (const { action, client, workload } of receives) {
-    for (const { id, queueId, queueOffset, intact } of action.deliveries) {
-      const name = `${action.topic} ${id}`;
-      if (told.has(name)) continue;
-      const sending = sendings.get(name);
-      const at = `${queueId}@${queueOffset} was given to ${client}`;
-      const add = (kind: Anomaly['kind'], why: string): void => {
-        told.add(name);
-        anomalies.push({ kind, what: `${name} at ${at}, and ${why}` });
-      };
-      if (!intact) add('damaged-body', 'its body is not what was sent');
-      // A process of the official client takes its last operation with it when it ends.
-      else if (sending === undefined && workload !== 'official') add('phantom', 'nobody sent it');
-      else if (sending !== undefined && !sending.isOk && !sending.isOpen) {
-        add('aborted-read', 'its send was refused');
-      }
-    }
   }
   return anomalies;
 }

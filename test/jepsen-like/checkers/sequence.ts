@@ -3,6 +3,7 @@ import type { Evidence } from '../history/evidence.ts';
 import type { OperationOf } from '../history/operation.ts';
 import { RECEIVE_BATCH } from '../limits.ts';
 import { type Given, type Poll, Repeats } from './repeats.ts';
+import { replayAcknowledgements } from './replay.ts';
 import { Sightings } from './sightings.ts';
 import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
 
@@ -13,7 +14,7 @@ export function checkSequence(evidence: Evidence): Verdict {
     ...sendOrder(sightings),
     ...producerOrder(sightings),
     ...pollOrder(evidence, sightings, repeats),
-    ...afterAck(sightings),
+    ...replayAcknowledgements(sightings),
   ];
   const { sends, receives, acks } = sightings;
   const counts = { sends: sends.length, receives: receives.length, acks: acks.length };
@@ -180,27 +181,6 @@ function skipped(
     kind: 'poll-skip',
     what: `${group} was never given ${hole}, but later ones`,
   }));
-}
-
-function afterAck({ acks, receives }: Sightings): readonly Anomaly[] {
-  const ackedAtMs = new Map<string, number>();
-  for (const { action, outcome, endMs } of acks) {
-    if (outcome !== 'ok') continue;
-    for (const [i, { queueId, queueOffset }] of action.places.entries()) {
-      if (action.accepted[i] !== true) continue;
-      const place = `${action.group} ${action.topic} ${queueId}@${queueOffset}`;
-      ackedAtMs.set(place, Math.min(endMs, ackedAtMs.get(place) ?? Infinity));
-    }
-  }
-  return receives.flatMap(({ action, startMs, client }) =>
-    action.deliveries.flatMap(({ queueId, queueOffset }): readonly Anomaly[] => {
-      const place = `${action.group} ${action.topic} ${queueId}@${queueOffset}`;
-      const atMs = ackedAtMs.get(place);
-      if (atMs === undefined || atMs >= startMs) return [];
-      const what = `${place} was given to ${client} at ${startMs} ms, acknowledged at ${atMs} ms`;
-      return [{ kind: 'acked-redelivered', what }];
-    }),
-  );
 }
 
 function byStart<T extends { readonly startMs: number }>(operations: readonly T[]): readonly T[] {

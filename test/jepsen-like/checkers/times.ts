@@ -5,6 +5,7 @@
 import type { Evidence } from '../history/evidence.ts';
 import type { OperationOf } from '../history/operation.ts';
 import { LATE_MS_MAX, SERVING_GAP_MS_MAX } from '../limits.ts';
+import { replayMessages } from './replay.ts';
 import { Sightings } from './sightings.ts';
 import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
 
@@ -34,18 +35,12 @@ function dueTimes({ sends }: Sightings): ReadonlyMap<string, number> {
 
 function early(
   { faults }: Evidence,
-  { receives }: Sightings,
+  sightings: Sightings,
   dueMsOf: ReadonlyMap<string, number>,
 ): readonly Anomaly[] {
   // The clock of the leader counts.
   if (faults.some(({ kind }) => kind.startsWith('clock'))) return [];
-  return receives.flatMap(({ action, endMs, client }) =>
-    action.deliveries.flatMap(({ id }): readonly Anomaly[] => {
-      const dueMs = dueMsOf.get(`${action.topic} ${id}`) ?? 0;
-      if (endMs >= dueMs) return [];
-      return [{ kind: 'early', what: `${client} got ${id} at ${endMs}, due at ${dueMs}` }];
-    }),
-  );
+  return replayMessages(sightings, dueMsOf).anomalies.filter(({ kind }) => kind === 'early');
 }
 
 /** Sends that began when it was due have a place in the log before it, over more than the time allowed and without a pause. */

@@ -1,15 +1,22 @@
 /** One page for a run: what was done, what was found, and how to do it again. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import {
+  type Cell,
+  escaped,
+  figure,
+  legend,
+  page,
+  table,
+} from '../../../src/cli/prove/report/html.ts';
+import { COLORS } from '../../../src/cli/prove/report/plots.ts';
 import { gapsOf, gapsPerFault } from '../checkers/availability.ts';
 import type { Verdict } from '../checkers/verdict.ts';
 import { EVIDENCE_FILES, type Evidence, json, readEvidence } from '../history/evidence.ts';
 import type { Outcome } from '../history/operation.ts';
 import type { RunPlan } from '../plan.ts';
-import { type Cell, escaped, page, table } from './html.ts';
 import {
   axisOf,
-  COLORS,
   drawFaults,
   drawLatency,
   drawNodes,
@@ -98,18 +105,6 @@ function verdictTable(verdicts: readonly Verdict[]): string {
     { text: anomalies.map(({ kind, what }) => `${kind}: ${what}`).join('\n'), kind: 'code' },
   ]);
   return table(['Checker', 'Verdict', 'Looked at', 'Found'], rows);
-}
-
-function figure(title: string, drawing: string, caption: string): string {
-  if (drawing === '') return '';
-  return `<h2>${title}</h2><figure>${drawing}<figcaption>${caption}</figcaption></figure>`;
-}
-
-function legend(entries: readonly (readonly [string, string])[]): string {
-  const items = entries.map(
-    ([text, color]) => `<span><i style="background:${color}"></i>${text}</span>`,
-  );
-  return `<span class="legend">${items.join('')}</span>`;
 }
 
 function availability(evidence: Evidence): string {

@@ -1,12 +1,12 @@
 /** One page, and one document, over all runs below a folder; those with a planted bug are left out. */
 import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Cell, escaped, page, table } from '../../../src/cli/prove/report/html.ts';
 import { type FaultGap, gapsPerFault } from '../checkers/availability.ts';
 import type { Verdict } from '../checkers/verdict.ts';
 import { EVIDENCE_FILES, json, readEvidence } from '../history/evidence.ts';
 import { isVerb } from '../history/operation.ts';
 import type { RunPlan } from '../plan.ts';
-import { type Cell, escaped, page, table } from './html.ts';
 
 export interface RunNumbers {
   readonly name: string;
