@@ -83,30 +83,33 @@ const installedLmdbAddon = {
   },
 };
 
-/** The SDK is as large as a third of the command line, and few commands need it. */
-const AWS_SDK = { source: 'src/io/node/s3/aws-sdk.ts', bundle: 'aws-sdk.cjs' };
-const separateAwsSdk = {
-  name: 'separate-aws-sdk',
-  setup: ({ onResolve }) =>
-    onResolve({ filter: /\/aws-sdk\.ts$/ }, () => ({
-      path: `./${AWS_SDK.bundle}`,
-      external: true,
-    })),
+/** Libraries that few runs need. The AWS SDK is as large as a third of the command line. */
+const SEPARATE = ['src/io/node/s3/aws-sdk.ts', 'src/io/node/oidc/oidc-libraries.ts'];
+const bundleOf = (source) => `${basename(source, '.ts')}.cjs`;
+const separateLibraries = {
+  name: 'separate-libraries',
+  setup: ({ onResolve }) => {
+    for (const source of SEPARATE) {
+      const filter = new RegExp(`/${basename(source)}$`);
+      onResolve({ filter }, () => ({ path: `./${bundleOf(source)}`, external: true }));
+    }
+  },
 };
 
 /** @returns its path, and those of the bundled files */
-async function writeAwsSdk() {
+async function writeLibraries(source) {
+  const outfile = join(target, bundleOf(source));
   const { metafile } = await build({
     ...common,
-    entryPoints: [AWS_SDK.source],
+    entryPoints: [source],
     format: 'cjs',
     mainFields: ['module', 'main'],
     minifyWhitespace: true,
     legalComments: 'none',
     metafile: true,
-    outfile: join(target, AWS_SDK.bundle),
+    outfile,
   });
-  return [join(target, AWS_SDK.bundle), inputsOf(metafile)];
+  return [outfile, inputsOf(metafile)];
 }
 
 /** @returns its path, and those of the bundled files */
@@ -123,7 +126,7 @@ async function writeBundle(name) {
     legalComments: 'none',
     metafile: true,
     write: false,
-    plugins: [keepModuleUrls, installedLmdbAddon, separateAwsSdk],
+    plugins: [keepModuleUrls, installedLmdbAddon, separateLibraries],
   });
   const { code } = await transform(await withConstants(outputFiles[0].text), {
     target: common.target,
@@ -188,7 +191,7 @@ const programs = Object.values(bin);
 const bundles = await Promise.all([
   ...programs.map((program) => writeBundle(basename(program))),
   ...THREADS.map(writeThreadBundle),
-  writeAwsSdk(),
+  ...SEPARATE.map(writeLibraries),
 ]);
 await Promise.all(programs.map(writeLauncher));
 // `npx mq-raft` in the checkout relies on this.

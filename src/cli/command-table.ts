@@ -25,6 +25,7 @@ const COMMANDS: Record<string, Record<string, () => Promise<AddCommand>>> = {
     'support-bundle': async () =>
       (await import('./support/support-bundle.ts')).addSupportBundleCommand,
     user: async () => (await import('./user/user.ts')).addUserCommand,
+    login: async () => (await import('./user/login.ts')).addLoginCommand,
     acl: async () => (await import('./user/acl.ts')).addAclCommand,
     key: async () => (await import('./key/key.ts')).addKeyCommand,
     audit: async () => (await import('./audit/audit.ts')).addAuditCommand,

@@ -519,6 +519,7 @@ const WITH_GROUPS: Readonly<Record<string, string>> = {
   'cluster rebalance': 'interop/broker-groups/moving-commands',
   'cluster retire': 'interop/broker-groups/moving-commands',
   'topic move': 'interop/broker-groups/moving-commands',
+  login: 'interop/security/sign-in',
 };
 
 test('every command that is typed has its row', async () => {

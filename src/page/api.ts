@@ -117,6 +117,9 @@ export interface Session {
   readonly token: string | null;
   /** null: anonymous. */
   readonly user: string | null;
+  /** Who has signed in through the identity provider, with the rights of `user`. */
+  readonly person: string | null;
+  readonly hasProvider: boolean;
   readonly hasAccessControl: boolean;
   readonly mustSignIn: boolean;
   /** False for a user identified by a client certificate or an Authorization header. */
@@ -124,6 +127,14 @@ export interface Session {
 }
 
 export type { MachineStatus };
+
+/** Where a browser goes to sign in, and what it must bring back. */
+export interface SignInLink {
+  readonly url: string;
+  readonly state: string;
+  readonly nonce: string;
+  readonly verifier: string;
+}
 
 export interface Overview {
   /** Empty if machines would add nothing to the nodes. */

@@ -2,7 +2,7 @@
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { FailureReason } from '../protocol/failure-reason.ts';
-import type { Changes, ErrorBody, Questions } from './api.ts';
+import type { Changes, ErrorBody, Questions, SignInLink } from './api.ts';
 
 const TIMEOUT_MS = 15_000;
 export const PERIOD_MS = 2_000;
@@ -70,10 +70,18 @@ export function holdSession(): () => void {
   };
 }
 
-/** @param secret the user's secret, or a token */
-export async function signIn(user: string, secret: string): Promise<void> {
-  await fetched('/api/signIn', { method: 'POST', body: JSON.stringify({ user, secret }) });
+/** `secret` is the user's secret, or a token. */
+type Proof =
+  | { readonly user: string; readonly secret: string }
+  | (Omit<SignInLink, 'url'> & { readonly callbackUrl: string });
+
+export async function signIn(proof: Proof): Promise<void> {
+  await fetched('/api/signIn', { method: 'POST', body: JSON.stringify(proof) });
   dispatchEvent(new Event(SESSION_CHANGED));
+}
+
+export function signInLink(redirectUrl: string): Promise<SignInLink> {
+  return fetched('/api/signInLink', { method: 'POST', body: JSON.stringify({ redirectUrl }) });
 }
 
 export async function signOut(): Promise<void> {

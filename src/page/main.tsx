@@ -15,6 +15,7 @@ import {
 } from './language.ts';
 import { Answered } from './parts.tsx';
 import { linkTo, type Place, usePlace } from './place.ts';
+import { returnFromProvider } from './provider-visit.ts';
 import { SessionContext } from './session.ts';
 import { type MenuView, VIEWS } from './view-names.ts';
 import { Accounting } from './views/accounting.tsx';
@@ -28,7 +29,7 @@ import { Placement } from './views/placement.tsx';
 import { Quotas } from './views/quotas.tsx';
 import { Safety } from './views/safety.tsx';
 import { Settings } from './views/settings.tsx';
-import { Account, SignIn } from './views/sign-in.tsx';
+import { Account, ProviderOutcome, SignIn } from './views/sign-in.tsx';
 import { Sites } from './views/sites.tsx';
 import { Topic } from './views/topic.tsx';
 import { Topics } from './views/topics.tsx';
@@ -37,6 +38,8 @@ import { Waiting } from './views/waiting.tsx';
 
 /** A restarted broker has a new token. */
 const SESSION_PERIOD_MS = 10_000;
+
+const providerOutcome = returnFromProvider();
 
 function Page(): VNode {
   const [language, setLanguage] = useState<Language>(firstLanguage);
@@ -67,6 +70,7 @@ function Page(): VNode {
         <Side place={place} session={session} onLanguage={turn} />
         <main>
           {session === null && <Answered live={live}>{() => null}</Answered>}
+          {providerOutcome !== null && <ProviderOutcome outcome={providerOutcome} />}
           {mustSignIn && <SignIn />}
           {session !== null && !mustSignIn && <Shown key={session.user} place={place} />}
           {!mustSignIn && <Foot session={session} />}

@@ -15,6 +15,14 @@ import {
 } from './ignored-properties.ts';
 import { LEVEL_OF } from './level-of.ts';
 import { parseNameServerList } from './name-server-list.ts';
+import {
+  isIssuer,
+  isOidcWord,
+  NO_ISSUER,
+  NO_MAPPED_USERS,
+  OIDC_SETTING_LENGTH_MAX,
+  parseMappedUsers,
+} from './security/oidc-settings.ts';
 
 export type SettingValue = number | boolean | string;
 
@@ -70,6 +78,7 @@ function choice<const Word extends string>(choices: readonly Word[], line: Words
 }
 
 const ANY = Number.MAX_SAFE_INTEGER;
+const OIDC = { isRecordedOnly: true, since: LEVEL_OF.signIn } as const;
 const CAPACITY_EFFECT = 'Lowering it deletes nothing. `mq-raft check` warns at 80 %.';
 
 export const CLUSTER_SETTINGS = {
@@ -259,6 +268,42 @@ export const CLUSTER_SETTINGS = {
     more: 'The current day ends at midnight in the new zone.',
     example: 'Asia/Shanghai',
   }),
+  'oidc-issuer': words({
+    ...OIDC,
+    standard: NO_ISSUER,
+    syntax: 'the https URL of an issuer, without /.well-known/ (http only on this machine), or off',
+    isValid: isIssuer,
+    help: 'the OpenID Connect provider through which people sign in',
+    more: 'Whoever controls it can sign in as every user of `oidc-users`.',
+    example: 'https://sso.example.com/realms/staff',
+  }),
+  'oidc-client-id': words({
+    ...OIDC,
+    standard: 'mq-raft',
+    syntax: 'a client id, without blanks',
+    isValid: isOidcWord,
+    help: "this cluster's client id at the provider",
+    more: 'Give each cluster its own, or a sign-in for one also works at the others.',
+    example: 'mq-raft-payments',
+  }),
+  'oidc-claim': words({
+    ...OIDC,
+    standard: 'groups',
+    syntax: 'the name of a claim, without blanks',
+    isValid: isOidcWord,
+    help: 'the claim of the ID token that `oidc-users` looks at',
+    more: 'Dots lead into objects. Choose a claim that people cannot edit.',
+    example: 'realm_access.roles',
+  }),
+  'oidc-users': words({
+    ...OIDC,
+    standard: NO_MAPPED_USERS,
+    syntax: `none, or up to ${OIDC_SETTING_LENGTH_MAX} characters of VALUE=USER with commas between them`,
+    isValid: (text) => parseMappedUsers(text) !== null,
+    help: 'which value of the claim gives a person the rights of which user',
+    more: 'The first match counts. Without one there is no access.',
+    example: 'mq-admins=admin,mq-support=viewer',
+  }),
 } as const satisfies Record<string, SettingDeclaration>;
 
 export type SettingKey = keyof typeof CLUSTER_SETTINGS;
@@ -274,7 +319,7 @@ export const SETTING_KEYS = Object.keys(CLUSTER_SETTINGS) as readonly SettingKey
 /** The keys that a broker's flags, variables and file have too. */
 export type OwnSettingKey = Exclude<
   SettingKey,
-  'name-servers' | 'archive' | 'time-zone' | 'once-ignored-properties'
+  'name-servers' | 'archive' | 'time-zone' | 'once-ignored-properties' | `oidc-${string}`
 >;
 export const OWN_SETTING_KEYS = SETTING_KEYS.filter(
   (key): key is OwnSettingKey => declarationOf(key).isRecordedOnly !== true,

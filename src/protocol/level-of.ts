@@ -100,4 +100,6 @@ export const LEVEL_OF = {
   sendCheck: 6,
   /** The short form of `sendDrafts` carries batches of plain messages. */
   shortBatches: 6,
+  /** People sign in through OpenID Connect, and a token names the person. */
+  signIn: 6,
 } as const;

@@ -23,6 +23,7 @@ import {
   AccessGate,
   type AccessGateOptions,
 } from '../../src/broker/front/access/access-gate.ts';
+import type { People } from '../../src/broker/front/access/people.ts';
 import type { Sessions } from '../../src/broker/front/sessions/sessions.ts';
 import { StateCopy } from '../../src/broker/front/state-copy.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
@@ -53,6 +54,7 @@ export interface Fixture {
   readonly broker: Broker;
   readonly sessions: Sessions;
   readonly connectionMeters: Meters;
+  readonly people: People;
   readonly copy: StateCopy;
   readonly link: ReturnType<typeof linkFront>;
   readonly ownGateway: Gateway;
@@ -158,6 +160,7 @@ export async function openBroker(
     accessEvents,
     broker,
     sessions: front.sessions,
+    people: front.people,
     connectionMeters: front.meters,
     copy,
     link,

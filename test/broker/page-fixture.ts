@@ -69,6 +69,7 @@ export async function openPage(t: TestContext, other?: Fixture, own?: Fixture): 
         call: (request, { signal }) =>
           broker.broker.serve(request, { remainingMs: 1_000, signal, isRetry: false }),
       },
+      people: broker.people,
       token: TOKEN,
       hostNames: [],
       identity: { nodeId: 'n1', groupId: 'g1', clusterId: 'shop', version: '0' },

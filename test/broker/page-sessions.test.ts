@@ -23,6 +23,7 @@ async function openPage(t: TestContext) {
     clock,
     token: 'of the process',
     hostNames: [],
+    people: broker.people,
     audit: async () => ({}),
     identity: { nodeId: 'n1', groupId: 'g1', clusterId: 'shop', version: '0' },
     cluster: { groups: ['g1'], ask: async () => ({ repeated: false }) },

@@ -130,7 +130,7 @@ async function pages(access: AccessGate): Promise<Rows> {
   const paths = ['/', '/livez', '/readyz', '/metrics', ...questions.map((each) => `/api/${each}`)];
   const asked = [
     ...paths.map((path) => ['GET', path] as const),
-    ...[...Object.keys(changeHandlers(sources)), 'signIn', 'signOut'].map(
+    ...[...Object.keys(changeHandlers(sources)), 'signIn', 'signInLink', 'signOut'].map(
       (each) => ['POST', `/api/${each}`] as const,
     ),
   ];

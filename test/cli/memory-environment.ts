@@ -158,6 +158,7 @@ export class MemoryTerminal {
       },
       openBackupNode: (address, name) => this.backupNode(address, name),
       openBucket: (url) => assert.fail(`${url} is not in memory`),
+      discoverProvider: ({ issuer }) => assert.fail(`${issuer} is not in memory`),
       openStream: (address) => this.openStream(address),
       keyboard: this.keyboard,
       actor: 'alice@test',

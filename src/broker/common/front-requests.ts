@@ -13,6 +13,8 @@ export type FrontKind =
   | 'reply'
   | 'receiptHeard'
   | 'auditSearch'
+  | 'signInProvider'
+  | 'signIn'
   | 'accessReport'
   | 'keyReport';
 

@@ -6,6 +6,7 @@
 
 import { unreachable } from '../../base/assert.ts';
 import type { Clock } from '../../io/clock.ts';
+import type { DiscoverProvider } from '../../io/identity-provider.ts';
 import {
   type AnswerTo,
   BrokerError,
@@ -17,6 +18,7 @@ import type { AskFront, FrontRequest, OtherNodes } from '../common/front-request
 import { MESSAGE_LIMITS } from '../common/limits/messages.ts';
 import { Meters } from '../common/quota-meters.ts';
 import type { AccessGate } from './access/access-gate.ts';
+import { People } from './access/people.ts';
 import { ProducerStreams } from './sessions/producer-streams.ts';
 import { SentReceipts } from './sessions/sent-receipts.ts';
 import { ConnectedConsumers, Notifier, type Sessions } from './sessions/sessions.ts';
@@ -27,16 +29,19 @@ export interface FrontOptions {
   readonly copy: StateCopy;
   readonly nodes: OtherNodes;
   readonly clock: Clock;
+  readonly discoverProvider: DiscoverProvider;
 }
 
 export class Front {
   readonly sessions: Sessions;
   readonly meters: Meters;
+  readonly people: People;
   readonly #options: FrontOptions;
 
   constructor(options: FrontOptions) {
     this.#options = options;
     this.meters = new Meters(options.copy);
+    this.people = new People({ ...options, settings: () => options.copy.settings() });
     this.sessions = {
       producers: new ProducerStreams(),
       consumers: new ConnectedConsumers(),
@@ -87,6 +92,13 @@ export class Front {
         };
       case 'keyReport':
         return access.keyUses.report();
+      case 'signInProvider':
+        return { kind: 'signInProvider', ...this.people.client() };
+      case 'signIn': {
+        const { principal, token } = await this.people.signIn(request, request.from ?? '');
+        const { expiresAtMs, name: user, person } = principal;
+        return { kind: 'signedIn', token, expiresAtMs, person, user };
+      }
       case 'quotaList':
         return { kind: 'quotas', quotas: this.meters.all() };
       default:

@@ -12,6 +12,7 @@ import type { MqClient } from '../../client/mq-client.ts';
 import type { VerifyClient } from '../../client/verify-client.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
+import type { DiscoverProvider } from '../../io/identity-provider.ts';
 import type { ObjectStore } from '../../io/object-store.ts';
 import type { KeysKnown } from '../../protocol/nodes/name-server.ts';
 import type { Credentials } from '../../protocol/security/signature.ts';
@@ -123,6 +124,7 @@ export interface CliEnvironment {
   openBackupNode(raftAddress: string, name: string): BackupNodeClient;
   /** @param url `s3://bucket/prefix` */
   openBucket(url: string, note: (text: string) => void): Promise<ObjectStore>;
+  readonly discoverProvider: DiscoverProvider;
   /** Connects to a RocketMQ server; its errors are emitted as events. @throws CliError if a file cannot be used */
   openStream(address: string, tls: RocketMqTls | null): Duplex;
   /** The operator's name in locks and audit trails: `alice@bastion`. */

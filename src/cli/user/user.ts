@@ -7,7 +7,10 @@ import { nodeLabel } from '../../client/every-node.ts';
 import { hasReason } from '../../compat/failure-reasons.ts';
 import { delay } from '../../io/pause.ts';
 import { BrokerError } from '../../protocol/broker-error.ts';
-import { TOKEN_VALIDITY_MS_MAX } from '../../protocol/security/access-token.ts';
+import {
+  TOKEN_VALIDITY_MS_DEFAULT,
+  TOKEN_VALIDITY_MS_MAX,
+} from '../../protocol/security/access-token.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -105,8 +108,6 @@ Examples:
         run(self, (invocation) => changeSecret(invocation, user, options, false), 'write'),
       ),
 };
-
-const TOKEN_VALIDITY_MS_DEFAULT = 8 * 3_600_000;
 
 const token: Verb = {
   name: 'token',

@@ -94,6 +94,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     admin,
     addresses: options.advertised,
     bodies: broker.bodies,
+    people: node.front.people,
     replica,
     sources: {
       ...metricSourcesOf(node),

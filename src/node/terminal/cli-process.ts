@@ -33,6 +33,7 @@ import { chainOfPem, expiryOf, trustIn } from '../../io/certificate-chain.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { lockHolder } from '../../io/node/lock/lock-probe.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';
+import { discoverProvider } from '../../io/node/oidc/discover-provider.ts';
 import { LineOutput, STDERR, STDOUT } from '../../io/node/process/line-output.ts';
 import {
   CertificateProblem,
@@ -300,6 +301,7 @@ function environmentOf(
       const { s3Store } = await import('../../io/node/s3/s3-store.ts');
       return s3Store(url, process.env, { clock, note, signal: first.signal });
     },
+    discoverProvider,
     openStream: openRocketMqStream,
     actor,
     files: userFiles,

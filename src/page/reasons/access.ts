@@ -43,6 +43,14 @@ export const accessZh: Readonly<Record<keyof typeof ACCESS, string>> = {
   userDisabled: '用户“{user}”已禁用或不存在。',
   secretChanged: '用户“{user}”的密钥已更换。',
   tokenExpired: '令牌已于 {time} 过期。',
+  signInExpired: '登录已于 {time} 过期。请重新登录：mq-raft login',
+  noProvider: '此集群没有身份提供方。超级用户可通过设置 oidc-issuer 指定：见 docs/access.md。',
+  providerUnavailable: '节点无法使用身份提供方 {issuer}：{why}。本地用户仍可登录。',
+  signInRefused: '这不是 {issuer} 的有效登录：{why}。',
+  claimMissing:
+    '“{person}”的 ID 令牌中没有“{claim}”的值。请让身份提供方添加该声明，或修改设置 oidc-claim。',
+  personUnmapped: '“{person}”无权访问：设置 oidc-users 未列出此人的任何“{claim}”。',
+  personWithoutUser: '“{person}”无权访问：用户“{user}”已禁用或不存在。',
   superUserNeeded: '用户“{user}”不是超级用户，只有超级用户可以执行此操作。',
   auditUnreadable: '无法读取审计记录：{why}',
   quotaConnections:

@@ -5,6 +5,7 @@ import { AskFailed, signIn, signOut, Unauthenticated } from '../ask.ts';
 import { errorText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Dialog, Foreign } from '../parts.tsx';
+import { leaveForProvider } from '../provider-visit.ts';
 import { useSession } from '../session.ts';
 
 /** Replaces every view while the cluster requires a user. */
@@ -16,6 +17,14 @@ export function SignIn(): VNode {
       <SignInForm />
     </section>
   );
+}
+
+/** Shows why the sign-in through the provider has failed, until another one succeeds. */
+export function ProviderOutcome({ outcome }: { readonly outcome: Promise<void> }): VNode {
+  const { attempt, notice } = useAttempt();
+  const isSignedIn = useSession()?.user != null;
+  useEffect(() => void attempt(() => outcome), [outcome]);
+  return <>{!isSignedIn && notice}</>;
 }
 
 export function Account(): VNode | null {
@@ -31,7 +40,9 @@ export function Account(): VNode | null {
           {account.signIn}
         </button>
       ) : (
-        <Foreign text={session.user} />
+        <Foreign
+          text={session.person === null ? session.user : `${session.person} (${session.user})`}
+        />
       )}
       {session.maySignOut && (
         <button type="button" class="plain" onClick={() => attempt(signOut)}>
@@ -53,14 +64,31 @@ function SignInForm(): VNode {
   const { attempt, notice } = useAttempt();
   const user = useRef<HTMLInputElement>(null);
   const secret = useRef<HTMLInputElement>(null);
-  useEffect(() => user.current?.focus(), []);
+  const provider = useRef<HTMLButtonElement>(null);
+  const hasProvider = useSession()?.hasProvider === true;
+  useEffect(() => (provider.current ?? user.current)?.focus(), []);
   const submit = (event: Event): Promise<void> => {
     event.preventDefault();
-    return attempt(() => signIn(user.current?.value ?? '', secret.current?.value ?? ''));
+    return attempt(() =>
+      signIn({ user: user.current?.value ?? '', secret: secret.current?.value ?? '' }),
+    );
   };
   return (
     <form class="credentials" onSubmit={submit}>
       {!isSecureContext && <p class="notice warn">{account.unencrypted}</p>}
+      {hasProvider && (
+        <>
+          <button
+            ref={provider}
+            type="button"
+            class="primary"
+            onClick={() => attempt(leaveForProvider)}
+          >
+            {account.singleSignOn}
+          </button>
+          <p class="detail">{account.orLocally}</p>
+        </>
+      )}
       <label>
         {account.user}
         <input
@@ -82,7 +110,7 @@ function SignInForm(): VNode {
         />
       </label>
       {notice}
-      <button type="submit" class="primary">
+      <button type="submit" class={hasProvider ? undefined : 'primary'}>
         {account.signIn}
       </button>
       <p class="detail">

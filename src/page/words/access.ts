@@ -3,6 +3,8 @@ export const accessEn = {
   account: {
     signIn: 'Sign in',
     signOut: 'Sign out',
+    singleSignOn: 'Use single sign-on',
+    orLocally: 'Or sign in as a local user:',
     user: 'User (access key)',
     secret: 'Secret or token',
     failed: 'Sign-in failed.',
@@ -36,6 +38,8 @@ export const accessZh: typeof accessEn = {
   account: {
     signIn: '登录',
     signOut: '退出登录',
+    singleSignOn: '使用单点登录',
+    orLocally: '或以本地用户登录：',
     user: '用户名（AccessKey）',
     secret: '密钥或令牌',
     failed: '登录失败。',

@@ -26,6 +26,10 @@ const HELP_ZH: Readonly<Record<SettingKey, string>> = {
   'classic-repeats': '首次应答可能已丢失时，如何处理 Remoting 客户端重复发送的消息',
   'once-ignored-properties':
     '同一 ONCE_KEY 的多次发送之间允许不同的用户属性（链路追踪上下文除外，它总是被忽略）',
+  'oidc-issuer': '人员登录所用的 OpenID Connect 身份提供方',
+  'oidc-client-id': '本集群在身份提供方的客户端 ID',
+  'oidc-claim': 'oidc-users 所依据的 ID 令牌声明',
+  'oidc-users': '声明的哪个取值对应哪个用户的权限',
   'topics-max': '每个 Broker 组的主题数上限',
   'consumer-groups-max': '每个 Broker 组的消费者组数上限',
   'delay-days-max': '定时消息的最长延迟天数',

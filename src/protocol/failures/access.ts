@@ -86,6 +86,28 @@ export const ACCESS = {
   userDisabled: ['unauthenticated', 'User "{user}" is disabled or does not exist.'],
   secretChanged: ['unauthenticated', 'The secret of user "{user}" has changed.'],
   tokenExpired: ['unauthenticated', 'The token expired at {time}.'],
+  signInExpired: ['unauthenticated', 'The sign-in expired at {time}. Sign in again: mq-raft login'],
+  noProvider: [
+    'unsupported',
+    'This cluster has no identity provider. A super user names one in the setting oidc-issuer: see docs/access.md.',
+  ],
+  providerUnavailable: [
+    'timeout',
+    'The node cannot use the identity provider {issuer}: {why}. Local users still work.',
+  ],
+  signInRefused: ['unauthenticated', 'This is not a valid sign-in at {issuer}: {why}.'],
+  claimMissing: [
+    'forbidden',
+    'The ID token of "{person}" has no value for "{claim}". Let the provider add that claim, or change the setting oidc-claim.',
+  ],
+  personUnmapped: [
+    'forbidden',
+    '"{person}" has no access: the setting oidc-users lists none of this person\'s "{claim}".',
+  ],
+  personWithoutUser: [
+    'forbidden',
+    '"{person}" has no access: user "{user}" is disabled or does not exist.',
+  ],
   superUserNeeded: ['forbidden', 'User "{user}" is not a super user, which this request requires.'],
   auditUnreadable: ['internal', 'Cannot read the audit trail: {why}'],
   quotaConnections: [

@@ -69,6 +69,39 @@ export const userToken = defineRequest('userToken', 78, {
   routeBy: 'askedGroup',
 });
 
+/** Where people sign in. */
+export const signInProvider = defineRequest('signInProvider', 2098, {
+  since: LEVEL_OF.signIn,
+  answeredBy: 'askedNode',
+  needs: 'anybody',
+  fields: {},
+  answer: answer('signInProvider', 2098, {
+    issuer: field(1, text),
+    clientId: field(2, text),
+    claim: field(3, text),
+  }),
+  routeBy: 'askedGroup',
+});
+
+/** Exchanges an ID token of the provider for a token that names the person. */
+export const signIn = defineRequest('signIn', 2099, {
+  since: LEVEL_OF.signIn,
+  answeredBy: 'askedNode',
+  needs: 'anybody',
+  fields: {
+    idToken: field(1, text),
+    /** The caller's address, for the audit trail. The asked node sets it. */
+    from: field(2, optional(text)),
+  },
+  answer: answer('signedIn', 2099, {
+    token: field(1, text),
+    expiresAtMs: field(2, u64),
+    person: field(3, text),
+    user: field(4, text),
+  }),
+  routeBy: 'askedGroup',
+});
+
 export const userList = defineRequest('userList', 33, {
   since: 2,
   needs: 'operator',

@@ -14,6 +14,8 @@ import {
   accessTake,
   keyReport,
   secretsReseal,
+  signIn,
+  signInProvider,
   userChange,
   userDelete,
   userList,
@@ -233,6 +235,8 @@ const REQUESTS = [
   accessReport,
   keyReport,
   secretsReseal,
+  signInProvider,
+  signIn,
 ] as const;
 
 type Form = (typeof REQUESTS)[number];

@@ -17,6 +17,10 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     USER_LIMITS.usersPerResealMax`,
   'broker/group/messaging/once/limits.ts': 'ONCE',
   'namesrv/limits.ts': 'DISMISS_MS_MAX PROBE_SILENCE_MS_MAX PUNCTUAL_SILENCE_MS_MAX',
+  'cli/user/login.ts': 'SIGN_IN_MS_MAX',
+  'io/node/oidc/oidc-client.ts':
+    'ID_TOKEN_AGE_MS_MAX PROVIDER_REQUEST_MS_MAX PROVIDER_SKEW_MS_MAX PROVIDER_TEXT_LENGTH_MAX',
+  'protocol/security/oidc-settings.ts': 'OIDC_SETTING_LENGTH_MAX',
   'broker/common/names.ts': 'QUOTED_LENGTH_MAX',
   'broker/common/quota-meters.ts': 'QUOTA_LIMITS.repeatDebtMsMax',
   'broker/front/access/limits.ts': `ACCESS_LIMITS.brokerAddressAgeMsMax ACCESS_LIMITS.brokerLookupMsMax

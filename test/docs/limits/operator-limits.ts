@@ -102,7 +102,12 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         `${time(SESSION.ageMsMax)}, or ${time(SESSION.idleMsMax)} idle`,
         'it ends',
       ],
-      ['Sessions of a user', count(SESSION.perUserMax), 'the oldest ends'],
+      [
+        'Sessions of a user or person',
+        `${count(SESSION.perUserMax)}; ${count(SESSION.ofAllPeopleMax)} for all people of one user`,
+        'the oldest ends',
+      ],
+      ['Name of a person', `${count(token.PERSON_LENGTH_MAX)} characters`, 'it is cut'],
       [
         'Quotas',
         `${count(QUOTA.countMax)}, and ${count(QUOTA.perRequestMax)} in one request`,

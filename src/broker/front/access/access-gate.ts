@@ -13,6 +13,7 @@ import { because, type Worded } from '../../../protocol/failures/reasons.ts';
 import type { OldSecretUse } from '../../../protocol/requests/access.ts';
 import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
 import type { Need, Needs } from '../../../protocol/security/access.ts';
+import type { Claims } from '../../../protocol/security/access-token.ts';
 import { KEY_USER } from '../../../protocol/security/signature.ts';
 import { authorizedUserOf } from '../../common/authorized-users.ts';
 import {
@@ -95,6 +96,10 @@ export class AccessGate {
 
   oldSecretUses(): readonly OldSecretUse[] {
     return this.#authenticator.oldSecretUses();
+  }
+
+  issueToken(claims: Claims, from: string): ReturnType<Authenticator['issueToken']> {
+    return this.#authenticator.issueToken(claims, from);
   }
 
   /** @param peer `ip:port` */

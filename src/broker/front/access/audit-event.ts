@@ -4,6 +4,7 @@ import { AdminError } from '../../../protocol/admin/admin.ts';
 import { verbatim, type Worded, withReason } from '../../../protocol/failures/reasons.ts';
 import { ALL_TOPIC_SETTINGS } from '../../../protocol/topic-settings.ts';
 import { BrokerError } from '../../common/broker-api.ts';
+import { recordedNameOf } from './actor.ts';
 import type { Client } from './authenticator.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
 import type { AccessEvent } from './refusal-log.ts';
@@ -21,6 +22,7 @@ const TOLD = [
   'topic',
   'group',
   'user',
+  'subject',
   'nodeId',
   'nodeIds',
   'to',
@@ -74,7 +76,7 @@ export function eventOf(
     if (!isTold || value === undefined || value === null || value === '') return [];
     return `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`;
   });
-  const user = principal.kind === 'user' ? principal.name : '';
+  const user = principal.kind === 'user' ? recordedNameOf(principal) : '';
   return {
     kind,
     user,

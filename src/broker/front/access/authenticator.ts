@@ -4,7 +4,7 @@ import type { CertificateIdentity } from '../../../io/certificate-identity.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { type Worded, worded } from '../../../protocol/failures/reasons.ts';
 import type { OldSecretUse } from '../../../protocol/requests/access.ts';
-import { type AccessToken, isGenuine } from '../../../protocol/security/access-token.ts';
+import { type AccessToken, type Claims, createToken, isGenuine } from '../../../protocol/security/access-token.ts';
 import type { KeyRing } from '../../../protocol/security/key-ring.ts';
 import { KEY_USER, NODE_USER, type Signature } from '../../../protocol/security/signature.ts';
 import { quoted } from '../../common/names.ts';
@@ -58,6 +58,8 @@ export interface UserPrincipal extends Origin, Keyed {
   readonly sealedSecret?: string;
   /** Set when the user presented a token. */
   readonly expiresAtMs?: number;
+  /** Set when the token names who has signed in. It gives no right. */
+  readonly person?: string;
 }
 
 /** The caller of a request. `nobody` has no credentials, or invalid ones. */
@@ -134,6 +136,19 @@ export class Authenticator {
     return valid.some((old) => isSameSecret(old.sealedSecret, sealedSecret));
   }
 
+  /** null: the user is unknown or disabled, or this node cannot decrypt its secret. */
+  issueToken(claims: Claims, from: string): { token: string; principal: UserPrincipal } | null {
+    const { keys, state } = this.#options;
+    const user = state.access.user(claims.user);
+    if (keys === null || user === null || !user.isEnabled) return null;
+    const { sealedSecret } = user;
+    const secret = this.#secretOf(user, sealedSecret);
+    if (secret === null) return null;
+    const { id: keyId, token: key } = keys.inUse;
+    const principal = { kind: 'user', name: user.user, from, sealedSecret, keyId } as const;
+    return { token: createToken(claims, key, secret), principal };
+  }
+
   oldSecretUses(): readonly OldSecretUse[] {
     return this.#uses.all((name, sealedSecret) => {
       const user = this.#options.state.access.user(name);
@@ -160,9 +175,11 @@ export class Authenticator {
   }
 
   #byToken(token: AccessToken, from: string): Unidentified | UserPrincipal {
+    const { expiresAtMs, person } = token;
+    const named = person !== undefined && { person };
     for (const { id: keyId, token: key } of this.#options.keys?.all ?? []) {
       const proved = this.#prove(token.user, from, (secret) => isGenuine(token, key, secret));
-      if (proved !== null) return { ...proved, keyId, expiresAtMs: token.expiresAtMs };
+      if (proved !== null) return { ...proved, keyId, expiresAtMs, ...named };
     }
     const why = worded('tokenInvalid');
     return { kind: 'nobody', from, why, identifyAgain: () => this.#byToken(token, from) };

@@ -38,4 +38,6 @@ export const ACCESS_LIMITS = {
   brokerLookupPauseMs: 200,
   /** After this, a request is authorized by the addresses known so far. */
   brokerLookupMsMax: 500,
+  /** Unknown callers cannot cause lookups at the identity provider more often than this. */
+  providerLookupPauseMs: 1_000,
 } as const;

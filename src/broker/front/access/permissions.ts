@@ -57,7 +57,8 @@ export class Permissions {
       return brokerError('secretChanged', { user: principal.name });
     }
     if (expiresAtMs !== undefined && expiresAtMs <= this.#options.clock.wallMs()) {
-      return brokerError('tokenExpired', { time: new Date(expiresAtMs).toISOString() });
+      const reason = principal.person === undefined ? 'tokenExpired' : 'signInExpired';
+      return brokerError(reason, { time: new Date(expiresAtMs).toISOString() });
     }
     if (needs === 'anyUser' || needs === 'anybody' || user.isSuper) return null;
     if (needs === 'operator') {

@@ -3,6 +3,7 @@ import { LruCache } from '../../../base/lru-cache.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Worded } from '../../../protocol/failures/reasons.ts';
 import type { ArchiveReportRequest } from '../../../protocol/requests/archive.ts';
+import { recordedNameOf } from './actor.ts';
 import type { Named } from './audit-event.ts';
 import type { Client } from './authenticator.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
@@ -19,7 +20,7 @@ export class RepeatedPolls {
 
   /** @param state why the request is not done; null if it is, which only an archiver repeats */
   isRepeated(principal: Client, request: Named, state: string | null): boolean {
-    const name = principal.kind === 'user' ? principal.name : '';
+    const name = principal.kind === 'user' ? recordedNameOf(principal) : '';
     const archiver = isArchiveReport(request) ? `${request.archiver} ${request.url}` : null;
     const who = `${name} ${principal.from} ${request.kind} ${archiver}`;
     const [before, atMs] = [this.#last.get(who), this.#clock.monotonicMs()];

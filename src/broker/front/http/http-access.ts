@@ -20,6 +20,7 @@ const PUBLIC = new Set([
   '/favicon.ico',
   '/api/session',
   '/api/signIn',
+  '/api/signInLink',
   '/api/signOut',
 ]);
 

@@ -50,6 +50,8 @@ export const SESSION_LIMITS = {
   ageMsMax: 8 * 3_600_000,
   /** A visible page polls, so this ends the sessions of closed and hidden tabs. */
   idleMsMax: 30 * 60_000,
-  /** A user's oldest session ends first, so nobody can sign out other users. The user limit bounds the total. */
+  /** The oldest session of a user or person ends first, so nobody can sign out others. */
   perUserMax: 20,
+  /** Sessions of all the people who have the rights of one user. With the limit on users, it bounds the total. */
+  ofAllPeopleMax: 2_000,
 } as const;

@@ -43,6 +43,7 @@ const TOKEN_BYTES = 18;
 export interface PageTools {
   readonly cluster: WholeCluster;
   readonly gateway: PageSources['gateway'];
+  readonly people: PageSources['people'];
   readonly admin: Pick<Admin, 'answer'>;
   /** Finds all nodes by the name servers. */
   readonly client: MqClient;
@@ -64,6 +65,7 @@ export function openPage(options: BrokerOptions, tools: PageTools): OpenPage {
     clock,
     cluster,
     gateway: tools.gateway,
+    people: tools.people,
     files: pageFiles(),
     identity: { nodeId, groupId, clusterId, version: VERSION },
     token: randomBytes(TOKEN_BYTES).toString('base64url'),

@@ -8,6 +8,7 @@ import { AdminError } from '../../../../protocol/admin/admin.ts';
 import { type Worded, worded } from '../../../../protocol/failures/reasons.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import type { AccessGate } from '../../access/access-gate.ts';
+import { userOf } from '../../access/actor.ts';
 import { outcomeOf } from '../../access/grpc-principal.ts';
 import { needsOfMessages, needsOfPage, peerOf, purposeOfPage } from '../http-access.ts';
 import { API_LIMITS } from '../limits.ts';
@@ -100,6 +101,8 @@ export class PageApi {
     const done = { statusCode: 200, body: {} };
     if (name === 'signIn')
       return { ...done, cookie: await this.#visitors.signIn(request, await jsonOf(request)) };
+    if (name === 'signInLink')
+      return { ...done, body: await this.#visitors.signInLink(await jsonOf(request)) };
     if (name === 'signOut')
       return { ...done, cookie: await this.#visitors.signOut(request, visitor) };
     checkBrowser('change');
@@ -116,8 +119,10 @@ export class PageApi {
     const order = await jsonOf(request);
     if (typeof order !== 'object') return error(400, worded('changeNotObject'));
     const named = { ...order, kind: `POST ${API_PREFIX}${name}` };
-    const act = () =>
-      change(order, { actor: `${session.user ?? 'page'}@${session.nodeId}`, principal });
+    // A person's name can leave no room for the node's.
+    const person = session.person === null ? null : userOf(principal);
+    const actor = person ?? `${session.user ?? 'page'}@${session.nodeId}`;
+    const act = () => change(order, { actor, principal });
     try {
       return {
         statusCode: 200,

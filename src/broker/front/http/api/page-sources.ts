@@ -11,6 +11,7 @@ import type { SilentGroup } from '../../../../protocol/failure-reason.ts';
 import type { AuditQuery } from '../../../../protocol/requests/audit.ts';
 import type { AnswerTo, BrokerGateway, BrokerRequest } from '../../../common/broker-api.ts';
 import type { ReadableBodies } from '../../../common/readable-bodies.ts';
+import type { People } from '../../access/people.ts';
 import type { CallerTrust } from './callers.ts';
 
 export interface PageFile {
@@ -52,6 +53,7 @@ export interface PageSources extends Omit<CallerTrust, 'isGuarded'> {
     readonly version: string;
   };
   readonly cluster: ClusterSource;
+  readonly people: People;
   /** Routes a request as it does a client's. */
   readonly gateway: Pick<BrokerGateway, 'call'>;
   /** The status that each node reports. */

@@ -33,7 +33,12 @@ export class Sessions {
     this.close(request);
     for (const [key, session] of this.#open) if (this.#isExpired(session)) this.#open.delete(key);
     const own = [...this.#open].filter(([, session]) => session.user.name === user.name);
-    for (const [key] of own.slice(0, 1 - LIMITS.perUserMax)) this.#open.delete(key);
+    const personal = own.filter(([, session]) => session.user.person === user.person);
+    const ended = [
+      ...personal.slice(0, 1 - LIMITS.perUserMax),
+      ...own.slice(0, 1 - LIMITS.ofAllPeopleMax),
+    ];
+    for (const [key] of ended) this.#open.delete(key);
     const [id, nowMs] = [newSecret(), this.#clock.monotonicMs()];
     this.#open.set(hashOf(id), {
       user,

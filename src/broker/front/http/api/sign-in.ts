@@ -1,7 +1,7 @@
 /** Who is using the page: signing in and out, and what the visitor may do. */
 import type { IncomingMessage } from 'node:http';
 import * as z from 'zod';
-import type { Session } from '../../../../page/api.ts';
+import type { Session, SignInLink } from '../../../../page/api.ts';
 import type { ServedQuestions } from '../../../../page/api-released.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { onCluster, onTopic } from '../../../../protocol/security/access.ts';
@@ -25,6 +25,13 @@ export interface Visitor {
 
 const SIGN_IN = { kind: 'signIn' };
 const signInForm = z.object({ user: z.string().trim(), secret: z.string() });
+const linkForm = z.object({ redirectUrl: z.string() });
+const callbackForm = z.object({
+  callbackUrl: z.string(),
+  state: z.string(),
+  nonce: z.string(),
+  verifier: z.string(),
+});
 
 export type QuestionHandlers = {
   readonly [Name in keyof ServedQuestions]: (
@@ -47,7 +54,7 @@ export class Visitors {
 
   /** Permissions are evaluated for each request, so a session ends as soon as its user is disabled. */
   of(request: IncomingMessage): Visitor {
-    const [access, { identity, token }] = [this.#access, this.#sources];
+    const [access, { identity, people, token }] = [this.#access, this.#sources];
     const from = ipOfPeer(peerOf(request));
     const session = this.#sessions.use(request);
     const principal =
@@ -70,6 +77,8 @@ export class Visitors {
         version: mustSignIn ? '' : identity.version,
         token: mayChange ? csrfToken : null,
         user: isKnown && principal.kind === 'user' ? principal.name : null,
+        person: (isKnown && principal.kind === 'user' && principal.person) || null,
+        hasProvider: people.hasProvider,
         hasAccessControl: access.mode !== 'off',
         mustSignIn,
         maySignOut: isKnown && session !== null,
@@ -80,14 +89,19 @@ export class Visitors {
   /** @returns the Set-Cookie header. @throws BrokerError badRequest, unauthenticated, forbidden */
   async signIn(request: IncomingMessage, body: unknown): Promise<string> {
     const access = this.#access;
-    const form = signInForm.safeParse(body);
-    if (!form.success) throw brokerError('formInvalid', { problems: z.prettifyError(form.error) });
+    const needs = [onCluster('get')];
+    const callback = callbackForm.safeParse(body);
+    if (callback.success) {
+      const from = ipOfPeer(peerOf(request));
+      const { principal } = await this.#sources.people.signIn(callback.data, from);
+      const objection = access.objectionTo(principal, needs);
+      if (objection !== null) access.refuse(principal, SIGN_IN, objection);
+      return this.#sessions.open(request, principal);
+    }
+    const form = filled(signInForm, body);
     // A token pasted into the name field must not reach the audit trail as an unknown user.
     const proof =
-      parseToken(form.data.secret.trim()) ??
-      parseToken(form.data.user) ??
-      signatureOfSecret(form.data);
-    const needs = [onCluster('get')];
+      parseToken(form.secret.trim()) ?? parseToken(form.user) ?? signatureOfSecret(form);
     const claimed = access.principalOf(proof, peerOf(request));
     access.requireCurrent(claimed, 'operator', 'diagnosis');
     const principal = await access.authorize(claimed, needs, SIGN_IN, 'diagnosis');
@@ -99,10 +113,21 @@ export class Visitors {
     return this.#sessions.open(request, principal);
   }
 
+  /** The node keeps nothing, so any node can end the sign-in. The provider checks the address. */
+  signInLink(body: unknown): Promise<SignInLink> {
+    return this.#sources.people.beginCodeFlow(filled(linkForm, body).redirectUrl);
+  }
+
   /** @returns the Set-Cookie header */
   async signOut(request: IncomingMessage, { principal, session }: Visitor): Promise<string> {
     const cookie = this.#sessions.close(request);
     if (session.maySignOut) await this.#access.audit.record(principal, { kind: 'signOut' }, 'done');
     return cookie;
   }
+}
+
+function filled<T>(form: z.ZodType<T>, body: unknown): T {
+  const parsed = form.safeParse(body);
+  if (parsed.success) return parsed.data;
+  throw brokerError('formInvalid', { problems: z.prettifyError(parsed.error) });
 }

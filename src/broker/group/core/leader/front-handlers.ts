@@ -14,6 +14,8 @@ export function frontHandlers(
     auditSearch: decided((request) => askFront(request)),
     accessReport: decided((request) => askFront(request)),
     keyReport: decided((request) => askFront(request)),
+    signInProvider: decided((request) => askFront(request)),
+    signIn: decided((request) => askFront(request)),
     frontRelays: decided(async () => ({ kind: 'frontRelays', relays: [] })),
   };
 }
