@@ -50,7 +50,7 @@ const COMMANDS: Record<string, Record<string, () => Promise<AddCommand>>> = {
     recover: async () => (await import('./recover/recover.ts')).addRecoverCommand,
     'unsafe-recover': async () =>
       (await import('./recover/unsafe-recover.ts')).addUnsafeRecoverCommand,
-    cert: async () => (await import('./cert/cert.ts')).addCertCommand,
+    cert: async () => (await import('./revocation/revoke.ts')).addCertCommand,
     config: async () => (await import('./config/config.ts')).addConfigCommand,
     context: async () => (await import('./context/context.ts')).addContextCommand,
     completion: async () => (await import('./completion/completion.ts')).addCompletionCommand,

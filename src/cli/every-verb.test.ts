@@ -513,6 +513,8 @@ const WITH_GROUPS: Readonly<Record<string, string>> = {
   'catalogue show': 'upgrade/two-groups-catalogue',
   'archive replay': 'interop/recovery/archive',
   'archive run': 'interop/recovery/archive',
+  'cert revoke': 'interop/security/revocation',
+  'cert list': 'interop/security/revocation',
   'cluster apply': 'interop/deployment/cluster-file',
   'cluster declare-lost': 'interop/broker-groups/lost-group',
   'cluster export': 'interop/deployment/cluster-file',

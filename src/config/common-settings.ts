@@ -99,6 +99,15 @@ export const tlsSettings = {
     more: "A server's certificate must match the host name or address used to reach it.",
     example: '/etc/mq-raft/tls/ca.crt',
   }),
+  'tls-crl': setting({
+    form: 'text',
+    value: 'file',
+    schema: filePath,
+    standard: null,
+    help: "revocation lists of your company's authority, PEM or DER",
+    more: 'It adds to what `mq-raft cert revoke` has revoked, and is reloaded every 10 seconds.',
+    example: '/etc/mq-raft/tls/ca.crl',
+  }),
   'tls-client-auth': setting({
     form: 'text',
     value: 'off|optional|nodes',

@@ -14,6 +14,12 @@ export interface Expiry {
   readonly authority?: string;
 }
 
+/** What `getPeerCertificate(true)` returns. */
+interface Presented {
+  readonly raw?: Buffer;
+  readonly issuerCertificate?: Presented;
+}
+
 /** As in OpenSSL, an issuer is looked for among the authorities first, and the chain ends at the first of them. */
 export function chainOf(
   leaf: X509Certificate,
@@ -29,6 +35,16 @@ export function chainOf(
     last = issuer;
   }
   return { path, isAnchored: true };
+}
+
+/** Empty if the other end presented nothing. A root is its own issuer. */
+export function presentedChain(leaf: Presented | null): readonly X509Certificate[] {
+  const chain = new Set<Buffer>();
+  for (let each = leaf; each?.raw !== undefined && !chain.has(each.raw); ) {
+    chain.add(each.raw);
+    each = each.issuerCertificate ?? null;
+  }
+  return [...chain].map((raw) => new X509Certificate(raw));
 }
 
 /** @param cert PEM, the leaf first */
@@ -53,6 +69,11 @@ export function expiryOf({ path }: Chain): Expiry {
   const first = path.reduce((a, b) => (endMsOf(b) < endMsOf(a) ? b : a));
   const expiresAtMs = endMsOf(first);
   return first === path[0] ? { expiresAtMs } : { expiresAtMs, authority: nameOf(first.subject) };
+}
+
+/** SHA-256, in lower-case hexadecimal. */
+export function fingerprintOf({ fingerprint256 }: X509Certificate): string {
+  return fingerprint256.replaceAll(':', '').toLowerCase();
 }
 
 export function endMsOf({ validTo }: X509Certificate): number {

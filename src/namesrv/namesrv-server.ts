@@ -7,6 +7,7 @@
 
 import { type Server, status } from '@grpc/grpc-js';
 import type { NodeId, Term } from '../base/units.ts';
+import { identityInMetadata } from '../io/certificate-identity.ts';
 import type { Clock, Timer } from '../io/clock.ts';
 import { type ConnectionAcceptor, createGrpcServer } from '../io/grpc-server.ts';
 import { createSortingAcceptor } from '../io/sorting-acceptor.ts';
@@ -56,6 +57,11 @@ export interface NameServerOptions extends RouteOptions {
   readonly around?: (acceptor: ConnectionAcceptor) => ConnectionAcceptor | null;
   /** Default: any caller may register. */
   readonly proofs?: MemberProofs;
+  /** Default: the name server has no TLS. */
+  readonly certificates?: {
+    ownFingerprint(): string | undefined;
+    revoke(fingerprints: readonly string[]): void;
+  };
   /** The operator's choice: cluster ids by broker name. Default: none. */
   readonly serveOnly?: ReadonlyMap<string, string>;
   /** Default: the limits of this port. */
@@ -128,11 +134,20 @@ export async function startNameServer(options: NameServerOptions): Promise<Runni
   const { definition, implementation } = rpcService(
     NAME_SERVER_METHODS,
     {
-      register: (registration, call) => service.register(registration, call),
+      register: (registration, call) => {
+        const outcome = service.register(registration, call);
+        // A forged list could shut every broker out, so even an open name server takes one only from a node.
+        if (outcome.kind === 'recorded' && identityInMetadata(call.metadata)?.role === 'node')
+          options.certificates?.revoke(registration.revoked ?? []);
+        return outcome;
+      },
       unregister: (unregistration, call) => service.unregister(unregistration, call),
       routes: (topics) => service.routes(topics),
       groups: () => service.groups(),
-      keys: (fingerprints) => keysKnown(options.proofs?.keys ?? null, fingerprints),
+      keys: (fingerprints) => ({
+        ...keysKnown(options.proofs?.keys ?? null, fingerprints),
+        certificate: options.certificates?.ownFingerprint(),
+      }),
     },
     (error) => {
       throw error;

@@ -102,4 +102,6 @@ export const LEVEL_OF = {
   shortBatches: 6,
   /** People sign in through OpenID Connect, and a token names the person. */
   signIn: 6,
+  /** The catalogue has the certificates of members, and those that are revoked. */
+  revocation: 6,
 } as const;

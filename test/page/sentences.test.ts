@@ -24,6 +24,7 @@ const NOT_SHOWN = [
   'site switch-over --to ',
   'replace {} {}',
   'transfer {}',
+  'cert revoke {}',
   'features finalize {}',
   'cluster require',
   'resume --keep-messages',

@@ -69,6 +69,8 @@ export interface RegistrationOptions {
   readonly freshness?: { readonly isStale: boolean; onStaleChange(listener: () => void): void };
   /** null: there is nothing to tell. */
   readonly roster?: () => Roster | null;
+  /** The fingerprints of revoked certificates. */
+  readonly revoked?: () => readonly string[];
   /** A restored group has taken the place of this one for good. The node must stop serving. */
   readonly onReplaced?: (why: string) => void;
   /** The group has failed over without this node, or was declared lost. The node must stop serving. */
@@ -363,12 +365,14 @@ class Link {
     const leadership = replica.leadership();
     const said = this.#unregistration();
     const roster = this.#options.roster?.() ?? null;
+    const revoked = this.#options.revoked?.() ?? [];
     return {
       ...said,
       term: leadership?.term ?? said.term,
       claimsLeadership: leadership !== null,
       standing: this.standing,
       ...(roster !== null && { roster }),
+      ...(revoked.length > 0 && { revoked }),
       addresses,
       topics: topics.map(({ topic }) => topic),
       topicsVersion: replica.state.appliedIndex,

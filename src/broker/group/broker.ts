@@ -22,6 +22,7 @@ import { failOverHandlers } from './admin/fail-over/handlers.ts';
 import { traceHandlers } from './admin/message-trace/message-tracer.ts';
 import { settingHandlers } from './admin/settings/handlers.ts';
 import { spreadHandlers } from './admin/spread/leader-standing.ts';
+import { certificateHandlers } from './admin/users/certificates.ts';
 import { accessHandlers } from './admin/users/handlers.ts';
 import { nodeReport } from './admin/view/node-report.ts';
 import { type BrokerOptions, boundsOf, openContext, ownTasks } from './broker-setup.ts';
@@ -233,6 +234,7 @@ export class Broker {
       ...exportHandlers(this.#context),
       ...this.archive.handlers(),
       ...settingHandlers(this.#context, boundsOf(options)),
+      ...certificateHandlers(this.#context),
       ...this.outlook.handlers(),
       ...activityHandlers(this.#context, { lags, pollers: this.#pollers, diagnostics }),
       status: decided(() => ({ kind: 'status', status: report() }) as const),

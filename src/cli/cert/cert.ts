@@ -3,7 +3,7 @@
 import { basename } from 'node:path';
 import { type Command, Option } from 'commander';
 import { DAY_MS } from '../../base/durations.ts';
-import { chainOf, expiryOf, nameOf } from '../../io/certificate-chain.ts';
+import { chainOf, expiryOf, fingerprintOf, nameOf } from '../../io/certificate-chain.ts';
 import {
   type CertificateIdentity,
   identityInAltNames,
@@ -14,7 +14,7 @@ import {
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseValidityMs, type Run } from '../invocation/invocation.ts';
-import { addNoun, type Verb } from '../invocation/verb.ts';
+import type { Verb } from '../invocation/verb.ts';
 import { jsonLine } from '../output/json.ts';
 import { plural, printable } from '../output/text.ts';
 import {
@@ -50,7 +50,7 @@ interface Job {
   readonly args: readonly string[];
 }
 
-const VERBS: readonly Verb[] = [
+export const AUTHORITY_VERBS: readonly Verb[] = [
   {
     name: 'init',
     short: null,
@@ -128,11 +128,6 @@ Examples:
   },
 ];
 
-export function addCertCommand(program: Command, run: Run): readonly Command[] {
-  const description = 'certificates for mutual TLS and for users';
-  return addNoun(program, { name: 'cert', description, verbs: VERBS }, run);
-}
-
 function perform(command: Command, run: Run, work: (job: Job) => Promise<CliExit> | CliExit): void {
   command.option('--dir <directory>', 'directory of the authority', 'mq-raft-ca').action(() =>
     run(command, async (invocation) => {
@@ -204,6 +199,10 @@ async function renew({ args, authority, invocation, options }: Job): Promise<Cli
     chosen.map((file) => authority.renew(file, options.validFor)),
   );
   invocation.note('Copy each file over the old one. Servers reload it within 10 seconds.');
+  for (const file of hasNames ? chosen : []) {
+    const revoke = `mq-raft cert revoke ${fingerprintOf(file.certificate)}`;
+    invocation.note(`If the old key of ${fileNameOf(file)} was exposed, then run:\n  ${revoke}`);
+  }
   return CLI_EXIT.ok;
 }
 

@@ -232,7 +232,7 @@ function reachOf(
   const chosen = chosenTarget(options, environment);
   const tls = chosenTls(options, environment.variables, chosen.context?.tls ?? null);
   const ofContext = chosen.context?.credentials ?? null;
-  const credentials = options.isAnonymous
+  const credentials: Identity | null = options.isAnonymous
     ? null
     : chosenCredentials(options, environment, ofContext, note);
   if (credentials !== null && 'certificatePath' in credentials) {

@@ -14,10 +14,17 @@ export interface Silence {
   readonly why: string;
 }
 
+interface Held {
+  /** Absent if the node has no key. */
+  readonly file: KeyFileReport | undefined;
+  readonly uses: KeyReport;
+  /** The fingerprint of its `tls-cert`. */
+  readonly certificate?: string | undefined;
+}
+
 export interface MemberKeys extends Pick<MemberReport, 'nodeId' | 'raftAddress' | 'isJoining'> {
   readonly brokerGroup: string;
-  /** `file` is absent if the node has no key. */
-  readonly said: { readonly file: KeyFileReport | undefined; readonly uses: KeyReport } | Silence;
+  readonly said: Held | Silence;
 }
 
 export interface NameServerKeys {
@@ -66,7 +73,8 @@ async function askMember(
   if (answer instanceof BrokerError) return { ...member, said: { why: answer.message } };
   const uses = await client().askNode(node, { kind: 'keyReport' }, signal, timeoutMs);
   if (uses instanceof BrokerError) return { ...member, said: { why: uses.message } };
-  return { ...member, said: { file: answer.status.security?.keyFile, uses } };
+  const { keyFile: file, certificate } = answer.status.security ?? {};
+  return { ...member, said: { file, uses, certificate: certificate?.fingerprint } };
 }
 
 export function labelOf({ brokerGroup, nodeId }: MemberKeys): string {

@@ -16,6 +16,7 @@ import { discoverProvider } from '../../io/node/oidc/discover-provider.ts';
 import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { awaitsCatalogue } from '../../store/state/features/catalogue/tables.ts';
 import { rosterOf } from '../../store/state/features/placement/histories.ts';
+import { revokedFingerprints } from '../../store/state/features/settings/certificates.ts';
 import { VERSION } from '../process/version.ts';
 import { logRegistrationEvent } from './logging/broker-logging.ts';
 import {
@@ -68,7 +69,14 @@ export function assembleNode(ports: NodePorts) {
       .places()
       .map((at) => ({ ...at, isReached: !unreached.includes(at.address) }));
   };
-  const admin = startAdmin(ports, { broker, brokerGroups, nameConflict, isServed, registeredAt });
+  const admin = startAdmin(ports, {
+    broker,
+    brokerGroups,
+    directory: client.directory,
+    nameConflict,
+    isServed,
+    registeredAt,
+  });
   const linked = { ...linkFront(replica.state, gateway, copy.take), local: copy };
   return {
     started,
@@ -184,6 +192,7 @@ function register(
     onEvent: (event) => logRegistrationEvent(logger, event),
     awaitsCatalogue: () => awaitsCatalogue(replica.state.tables),
     roster: () => rosterOf(replica.state.tables, replica.status().clusterId),
+    revoked: () => revokedFingerprints(replica.state.tables),
     onSuperseded: ports.onSuperseded,
     onReplaced: ports.onReplaced,
     createsTopics: () => ports.copy.settings()['auto-create-topics'],

@@ -4,6 +4,7 @@ import type { BrokerGroups } from '../../broker/common/broker-groups.ts';
 import { Admin } from '../../broker/group/admin/admin.ts';
 import type { NodeFacts, NodeTasks } from '../../broker/group/admin/admin-ports.ts';
 import type { Broker } from '../../broker/group/broker.ts';
+import { type NodeDirectory, NoNodesKnown } from '../../client/node-directory.ts';
 import { AdminError } from '../../protocol/admin/admin.ts';
 import { adminError } from '../../protocol/failures/errors.ts';
 import type { NameConflict } from '../../protocol/requests/status.ts';
@@ -21,6 +22,7 @@ export interface NodeAdminOptions {
   readonly registeredAt: () => NonNullable<NodeFacts['nameServers']>;
   readonly broker: Broker;
   readonly brokerGroups: BrokerGroups;
+  readonly directory: NodeDirectory;
 }
 
 export function startAdmin(
@@ -50,6 +52,7 @@ export function startAdmin(
     randomBytes,
     featureLevelMax,
     brokerGroups: told.brokerGroups,
+    mayRun: (brokerGroup) => mayRun(told.directory, brokerGroup),
     transport: network.admin,
     time: broker.time,
     onClockOff: (aheadMs) => logClock(logger, aheadMs),
@@ -80,6 +83,16 @@ async function rejoin(
   const why = nameConflict()?.sentence ?? 'no name server has answered';
   const todo = "Stop its former nodes, then restart these with the cluster's name servers";
   throw new AdminError('busy', `This broker group cannot rejoin its cluster: ${why}. ${todo}.`);
+}
+
+async function mayRun(directory: NodeDirectory, retiredGroup: string): Promise<boolean> {
+  try {
+    // A name server that has just started does not know of the retirement, or of the nodes.
+    return (await directory.retired()).get(retiredGroup)?.length !== 0;
+  } catch (error) {
+    if (!(error instanceof NoNodesKnown)) throw error;
+    return true;
+  }
 }
 
 function logClock(logger: Logger, aheadMs: number): void {

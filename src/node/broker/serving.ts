@@ -32,6 +32,7 @@ import { storeHostOf } from './ports/advertised.ts';
 import { serveHttpPort } from './ports/http-port.ts';
 import { listenForPeers, peerServices } from './ports/peer-port.ts';
 import { machineSize, processFacts } from './process-facts.ts';
+import { followRevocations } from './security/open-security.ts';
 import type { StartStage } from './start-stage.ts';
 import type { DiskCare } from './storage/disk-health.ts';
 import { startIntegrity } from './storage/integrity.ts';
@@ -71,6 +72,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     metrics: async () => '',
     departure: () => ({ state: 'serving', userCount: 0 }),
   };
+  followRevocations(replica, tls);
   const { node, integrity, diskRoom } = await openNode(options, tools, late);
   const { admin, broker, client, cluster, gateway, linked } = node;
 

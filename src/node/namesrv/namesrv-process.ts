@@ -116,6 +116,7 @@ export async function runNameServer(): Promise<void> {
       withProxyProtocol(acceptor, { proxyFrom: values['proxy-from'], clock, logger }),
     hasRelay: values['classic-relay'],
     serveOnly: new Map(values['serve-only'].map(groupAndCluster)),
+    certificates: { ownFingerprint: () => tls.certificate()?.fingerprint, revoke: tls.revoke },
     proofs: proofsOf(values, clock, logger),
     clock,
     onEvent: (event) => logEvent(logger, event),

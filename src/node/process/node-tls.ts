@@ -8,6 +8,7 @@ import { unreachable } from '../../base/assert.ts';
 import { FatalError } from '../../base/errors.ts';
 import { hostOf } from '../../config/broker-settings.ts';
 import type { TlsValues } from '../../config/common-settings.ts';
+import { fingerprintOf } from '../../io/certificate-chain.ts';
 import { identityInAltNames } from '../../io/certificate-identity.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { ConnectionAcceptor } from '../../io/grpc-server.ts';
@@ -20,6 +21,7 @@ import {
   EXPIRY_WARNING_MS,
 } from '../../io/node/tls/certificate-watcher.ts';
 import { peerTrust } from '../../io/node/tls/peer-check.ts';
+import { Revocations } from '../../io/node/tls/revocations.ts';
 import {
   type AuthoritySource,
   type CertificateSource,
@@ -33,6 +35,7 @@ import { CertificateRules, widerAuthorities } from './certificate-rules.ts';
 import type { Logger } from './logger.ts';
 
 const FOLDER = 'tls';
+const REVOKED = 'The certificate is revoked';
 const REFUSED = 'The changed tls-cert is not in use';
 /** Any client can present a certificate, so the log names only this many. */
 const UNTRUSTED_LOGGED_MAX = 100;
@@ -43,13 +46,15 @@ export interface TlsOptions {
   readonly files: { readonly certPath: string; readonly keyPath: string } | null;
   /** null: the process trusts its own certificate and the public authorities. */
   readonly caPath: string | null;
+  readonly crlPath?: string | null;
   readonly clientAuth: TlsValues['tls-client-auth'];
 }
 
 export function tlsOptionsOf(values: TlsValues): TlsOptions {
   const { 'tls-mode': mode, 'tls-cert': certPath, 'tls-key': keyPath } = values;
   const files = certPath === null || keyPath === null ? null : { certPath, keyPath };
-  return { mode, files, caPath: values['tls-ca'], clientAuth: values['tls-client-auth'] };
+  const { 'tls-ca': caPath, 'tls-crl': crlPath, 'tls-client-auth': clientAuth } = values;
+  return { mode, files, caPath, crlPath, clientAuth };
 }
 
 export interface NodeTlsOptions {
@@ -74,6 +79,8 @@ export interface NodeTls {
   means(): Pick<SecurityReport, 'hasCertificate' | 'isNodeCertificate' | 'plainTo' | 'certificate'>;
   /** Overrides the settings for new connections. */
   require(modes: TlsModes): void;
+  /** Refuses these certificates from now on, and ends their connections. */
+  revoke(fingerprints: readonly string[]): void;
   /** Ends the connections in plain text that would no longer be admitted. */
   endPlainText(): void;
   close(): void;
@@ -88,6 +95,7 @@ interface Live {
   readonly plainTo: Map<string, string>;
   /** Why peers refuse the certificate in use. */
   problem: string | undefined;
+  readonly revocations: Revocations;
 }
 
 const NO_TLS: NodeTls = {
@@ -96,6 +104,7 @@ const NO_TLS: NodeTls = {
   keep: () => {},
   means: () => ({ hasCertificate: false, isNodeCertificate: false, plainTo: [] }),
   require: () => {},
+  revoke: () => {},
   endPlainText: () => {},
   close: () => {},
 };
@@ -119,21 +128,28 @@ async function open(options: NodeTlsOptions): Promise<NodeTls> {
     modes: { tlsMode: tls.mode, tlsClientAuth: tls.clientAuth },
     plainTo: new Map(),
     problem: undefined,
+    revocations: openRevocations(options),
   };
   const authorities = openAuthorities(options);
   const certificate = await openCertificate(options, authorities, live).catch((error: unknown) => {
     authorities?.close();
+    live.revocations.close();
     throw error;
   });
   if (tls.files !== null) speakTls(options, certificate, authorities, live);
   const clientAuthorities = tls.clientAuth === 'off' ? null : authorities;
-  const acceptor = openClientAcceptor(certificate, clientAuthorities, () => live.modes, logger);
+  const acceptor = openClientAcceptor(certificate, clientAuthorities, live, logger);
   const report = (): CertificateReport => {
     const { expiry } = certificate;
     const isEnding = expiry.expiresAtMs - clock.wallMs() < EXPIRY_WARNING_MS;
+    const own = new X509Certificate(certificate.current.cert);
+    const ofRevocation = live.revocations.has([own]) ? REVOKED : live.revocations.problem;
     const problem =
-      certificate.refusal === null ? live.problem : `${REFUSED}: ${certificate.refusal}`;
-    return { ...expiry, isEnding, ...(problem !== undefined && { problem }) };
+      certificate.refusal === null
+        ? (live.problem ?? ofRevocation)
+        : `${REFUSED}: ${certificate.refusal}`;
+    const fingerprint = fingerprintOf(own);
+    return { ...expiry, isEnding, fingerprint, ...(problem !== null && { problem }) };
   };
   return {
     acceptor,
@@ -148,8 +164,10 @@ async function open(options: NodeTlsOptions): Promise<NodeTls> {
     require: (modes) => {
       live.modes = modes;
     },
+    revoke: (fingerprints) => live.revocations.add(fingerprints),
     endPlainText: acceptor.endPlainText,
     close: () => {
+      live.revocations.close();
       certificate.close();
       authorities?.close();
     },
@@ -182,6 +200,7 @@ async function openCertificate(
     objectionTo: (next, current) => {
       // Both files may have been replaced together.
       authorities?.refresh();
+      if (live.revocations.has([new X509Certificate(next.cert)])) return Promise.resolve(REVOKED);
       return rules.objectionTo(next, current);
     },
   });
@@ -208,11 +227,10 @@ async function openCertificate(
   return certificate;
 }
 
-/** @param modes the modes in force, read for each connection */
 function openClientAcceptor(
   certificate: CertificateSource,
   clientAuthorities: AuthoritySource | null,
-  modes: () => TlsModes,
+  live: Live,
   logger: Logger,
 ): ConnectionAcceptor & Pick<NodeTls, 'endPlainText'> {
   const plainConnections = new Set<Socket>();
@@ -220,8 +238,9 @@ function openClientAcceptor(
   const acceptor = createTlsAcceptor({
     certificate,
     clientAuthorities,
+    revocations: live.revocations,
     get takesPlainText() {
-      return modes().tlsMode !== 'required';
+      return live.modes.tlsMode !== 'required';
     },
     onPlainText: (connection) => {
       plainConnections.add(connection);
@@ -239,7 +258,7 @@ function openClientAcceptor(
       logger.debug({ event: 'tls.handshake_failed', from, why }, 'A TLS handshake failed'),
   });
   const endPlainText = (): void => {
-    if (modes().tlsMode !== 'required') return;
+    if (live.modes.tlsMode !== 'required') return;
     for (const connection of plainConnections) connection.destroy();
   };
   return { ...acceptor, endPlainText };
@@ -266,6 +285,20 @@ function requireNodeIdentity(certificate: CertificateWatcher): void {
   throw new CertificateProblem(
     'tls-client-auth is nodes, but tls-cert is not a node certificate (no URI name mq-raft:node:NAME). Create one with: mq-raft cert issue NAME --host HOST',
   );
+}
+
+function openRevocations({ tls, clock, logger }: NodeTlsOptions): Revocations {
+  return new Revocations({
+    crlPath: tls.crlPath ?? null,
+    clock,
+    onChange: (count) =>
+      logger.info({ event: 'tls.revocations_changed', count }, 'Refuses revoked certificates'),
+    onRefused: (why) =>
+      logger.error(
+        { event: 'tls.crl_refused', why },
+        'Cannot use the changed tls-crl: the previous list stays in use',
+      ),
+  });
 }
 
 function openAuthorities({ tls, clock, logger }: NodeTlsOptions): AuthorityWatcher | null {
@@ -322,6 +355,7 @@ function speakTls(
   setNodeCredentials(
     tlsChannelCredentials({
       context,
+      revocations: live.revocations,
       onSecured: (address) => plain.delete(address),
       get onPlainText() {
         const { tlsMode, tlsClientAuth } = live.modes;

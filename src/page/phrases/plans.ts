@@ -73,6 +73,8 @@ export const plansZh: Readonly<Record<keyof typeof PLANS, string>> = {
   dryRun: '试运行：没有任何变更',
   refusedByCheck: '被安全检查拒绝：没有任何变更',
   notYetFinished: '已开始，尚未完成',
+  certificateKept:
+    '该节点在灾难中丢失，可能仍需收到通知。待其停止后运行：mq-raft cert revoke {fingerprint}',
   valueBefore: '原为 {value}',
   heir: '接任的 Broker 组：{heir}',
   allowsDuplicates: '允许重复',

@@ -37,6 +37,8 @@ export const accessZh: Readonly<Record<keyof typeof ACCESS, string>> = {
   searchesBusy: '该节点正在执行其他搜索。请重试。',
   notWholeNumber: '“{text}”不是整数。',
   auditHidden: '只有超级用户，或在 Broker 所在的机器上，才能查看审计记录。',
+  certificateInUse: '{holder} 正在使用此证书。请先为该服务器更换证书，或将其移除。',
+  tooManyRevoked: '已吊销 {count} 个证书，达到上限。请更换证书颁发机构：mq-raft cert rotate',
   nodeSignIn: '节点不能登录。',
   noUsersYet:
     '此 Broker 组还没有用户。新增的 Broker 组会在所有节点启动后复制用户；新集群需要运行 `mq-raft user add`。',

@@ -78,6 +78,14 @@ export const ACCESS = {
     'forbidden',
     "The audit trail is shown to super users, and on the broker's machine.",
   ],
+  certificateInUse: [
+    'badRequest',
+    '{holder} uses this certificate. Give that server a new one first, or remove it.',
+  ],
+  tooManyRevoked: [
+    'badRequest',
+    '{count} certificates are revoked, which is the limit. Replace the authority with: mq-raft cert rotate',
+  ],
   nodeSignIn: ['forbidden', 'Nodes cannot sign in.'],
   noUsersYet: [
     'unauthenticated',

@@ -240,10 +240,16 @@ const SAMPLES: Record<string, readonly [requests: Sample[], responses: Sample[]]
   ],
   '/mqraft.NameServer/Register': [
     [
-      [{ ...registration, classic, standing: 'served', roster }],
+      [{ ...registration, classic, standing: 'served', roster, revoked: ['a'.repeat(64)] }],
       [
         registration,
-        { ...registration, classic: undefined, standing: undefined, roster: undefined },
+        {
+          ...registration,
+          classic: undefined,
+          standing: undefined,
+          roster: undefined,
+          revoked: undefined,
+        },
       ],
     ],
     [
@@ -273,6 +279,10 @@ const SAMPLES: Record<string, readonly [requests: Sample[], responses: Sample[]]
         { topics: [{ topic: 'a', groups: [ledValue] }], groups: [ledValue] },
       ],
     ],
+  ],
+  '/mqraft.NameServer/Keys': [
+    [[{ fingerprints: ['a', 'b'] }, ['a', 'b']]],
+    [[{ keyCount: 2, fingerprints: ['a'], certificate: 'c' }]],
   ],
   '/mqraft.NameServer/Groups': [
     nothing,

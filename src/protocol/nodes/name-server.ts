@@ -2,6 +2,7 @@
 import { unreachable } from '../../base/assert.ts';
 import { NODE_ID, NodeId, Term } from '../../base/units.ts';
 import { listOf, optional, term } from '../requests/call-fields.ts';
+import { FINGERPRINT, REVOKED_CERTIFICATES_MAX } from '../requests/certificates.ts';
 import {
   type FieldType,
   field,
@@ -200,9 +201,15 @@ const registration = wireMessage({
   standing: field(12, standing),
   /** Absent if the node knows of no other group or history. */
   roster: field(20, optional(roster)),
+  /** The fingerprints of the cluster's revoked certificates; absent if there are none. */
+  revoked: field(21, optional(listOf(text))),
 }).checked((node) => {
   checkNode(node);
-  const { topics, classic } = node;
+  const { topics, classic, revoked = [] } = node;
+  requireValid(
+    revoked.length <= REVOKED_CERTIFICATES_MAX && revoked.every((each) => FINGERPRINT.test(each)),
+    'Cannot decode revoked: not a list of fingerprints',
+  );
   for (const topic of topics) requireLength(topic, 'topic', 1);
   if (classic === undefined) return;
   requireValid(
@@ -331,6 +338,8 @@ const keysKnown = wireMessage({
   /** 0: the name server has no `access-key-file`. */
   keyCount: field(1, u32),
   fingerprints: field(2, listOf(text)),
+  /** The fingerprint of the certificate that it serves. */
+  certificate: field(3, optional(text)),
 });
 
 export const NAME_SERVER_METHODS = {

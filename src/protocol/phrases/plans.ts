@@ -72,6 +72,8 @@ export const PLANS = {
   dryRun: 'dry run: nothing was changed',
   refusedByCheck: 'refused by a safety check: nothing was changed',
   notYetFinished: 'started, not yet finished',
+  certificateKept:
+    'the node was lost in a disaster, and may have to be told so. Once it has stopped, run: mq-raft cert revoke {fingerprint}',
   valueBefore: 'was {value}',
   heir: 'heir {heir}',
   allowsDuplicates: 'allows duplicates',

@@ -28,6 +28,7 @@ import { auditSearch } from './audit.ts';
 import { CallCodec, type CallOf, type ReplyOf } from './call-codec.ts';
 import { leftMs, optional, term } from './call-fields.ts';
 import { CATALOGUE_REQUESTS } from './catalogue.ts';
+import { certificateList, certificateRecord, certificateRevoke } from './certificates.ts';
 import {
   ack,
   changeInvisible,
@@ -237,6 +238,9 @@ const REQUESTS = [
   secretsReseal,
   signInProvider,
   signIn,
+  certificateRecord,
+  certificateRevoke,
+  certificateList,
 ] as const;
 
 type Form = (typeof REQUESTS)[number];
@@ -321,6 +325,7 @@ export function withActor<R extends BrokerRequest>(request: R, actor: string, is
     case 'failOverFence':
     case 'failOverFinish':
     case 'settingPut':
+    case 'certificateRevoke':
       return { ...request, actor: isProven ? actor : (request.actor ?? actor) };
     default:
       // `spanReset` passes on the actor of a `resetOffset`.

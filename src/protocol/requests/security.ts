@@ -49,6 +49,8 @@ export const certificateReport = {
   authority: field(3, optional(text)),
   /** Why other nodes refuse the certificate, or why its renewal is not in use. */
   problem: field(4, optional(text)),
+  /** Absent from older versions. */
+  fingerprint: field(5, optional(text)),
 };
 
 /** What a node has taken from its `access-key-file`. */

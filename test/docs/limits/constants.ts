@@ -33,6 +33,7 @@ import * as policyModule from '../../../src/protocol/group-policy.ts';
 import * as onceModule from '../../../src/protocol/message/once-key.ts';
 import * as remotingModule from '../../../src/protocol/remoting/limits.ts';
 import * as accountModule from '../../../src/protocol/requests/account.ts';
+import * as certificatesModule from '../../../src/protocol/requests/certificates.ts';
 import * as exportModule from '../../../src/protocol/requests/exports.ts';
 import * as putBackModule from '../../../src/protocol/requests/put-back.ts';
 import * as reconcileModule from '../../../src/protocol/requests/reconcile.ts';
@@ -107,6 +108,7 @@ export const exporting = recording('protocol/requests/exports.ts ', exportModule
 export const putBack = recording('protocol/requests/put-back.ts ', putBackModule);
 export const reconcile = recording('protocol/requests/reconcile.ts ', reconcileModule);
 export const unused = recording('protocol/requests/unused-groups.ts ', unusedModule);
+export const certificates = recording('protocol/requests/certificates.ts ', certificatesModule);
 export const token = recording('protocol/security/access-token.ts ', tokenModule);
 export const signature = recording('protocol/security/signature.ts ', signatureModule);
 export const sql = recording('protocol/sql-filter/limits.ts ', sqlModule);

@@ -21,6 +21,8 @@ export const INTERNAL: Readonly<Record<string, string>> = {
   'io/node/oidc/oidc-client.ts':
     'ID_TOKEN_AGE_MS_MAX PROVIDER_REQUEST_MS_MAX PROVIDER_SKEW_MS_MAX PROVIDER_TEXT_LENGTH_MAX',
   'protocol/security/oidc-settings.ts': 'OIDC_SETTING_LENGTH_MAX',
+  'broker/group/admin/users/certificates.ts': 'CERTIFICATE_TEXT_LENGTH_MAX',
+  'io/node/tls/crl.ts': 'LENGTH_BYTES_MAX',
   'broker/common/names.ts': 'QUOTED_LENGTH_MAX',
   'broker/common/quota-meters.ts': 'QUOTA_LIMITS.repeatDebtMsMax',
   'broker/front/access/limits.ts': `ACCESS_LIMITS.brokerAddressAgeMsMax ACCESS_LIMITS.brokerLookupMsMax

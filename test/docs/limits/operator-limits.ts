@@ -9,6 +9,7 @@ import {
   audit,
   backup,
   call,
+  certificates,
   classic,
   common,
   exporting,
@@ -69,6 +70,7 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'keeping another is refused',
       ],
       ['Validity of a token or an old secret', time(token.TOKEN_VALIDITY_MS_MAX), 'refused'],
+      ['Revoked certificates', count(certificates.REVOKED_CERTIFICATES_MAX), 'refused'],
       ['Rules of a user', count(USER.rulesPerUserMax), 'refused'],
       ['Sources of a rule', count(USER.sourcesPerRuleMax), 'refused'],
       [

@@ -25,6 +25,7 @@ const TOLD = [
   'subject',
   'nodeId',
   'nodeIds',
+  'fingerprint',
   'to',
   'decision',
   'level',

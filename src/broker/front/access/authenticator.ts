@@ -4,7 +4,12 @@ import type { CertificateIdentity } from '../../../io/certificate-identity.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { type Worded, worded } from '../../../protocol/failures/reasons.ts';
 import type { OldSecretUse } from '../../../protocol/requests/access.ts';
-import { type AccessToken, type Claims, createToken, isGenuine } from '../../../protocol/security/access-token.ts';
+import {
+  type AccessToken,
+  type Claims,
+  createToken,
+  isGenuine,
+} from '../../../protocol/security/access-token.ts';
 import type { KeyRing } from '../../../protocol/security/key-ring.ts';
 import { KEY_USER, NODE_USER, type Signature } from '../../../protocol/security/signature.ts';
 import { quoted } from '../../common/names.ts';

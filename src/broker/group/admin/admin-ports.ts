@@ -88,6 +88,8 @@ export interface AdminOptions {
   readonly featureLevelMax?: number | null;
   /** Default: leadership is not spread among the machines of several broker groups. */
   readonly brokerGroups?: BrokerGroups;
+  /** Whether a node of this retired broker group may still run. Default: certificates are not recorded or revoked. */
+  readonly mayRun?: (brokerGroup: string) => Promise<boolean>;
   /** Randomness for join tokens. */
   readonly randomBytes: (count: number) => Uint8Array;
 }

@@ -40,10 +40,11 @@ import { ADMIN_CALL_MS_MAX, ADMIN_CALLS_MAX, ADMIN_RETRY_MS, OWN_ACTOR } from '.
 import { inheritedLocation } from './plan/inherited-location.ts';
 import { bestSuccessor } from './plan/plan.ts';
 import { type QuestionHandler, type QuestionHandlers, questionHandlers } from './questions.ts';
+import { CertificateReconciler } from './reconcilers/certificate-reconciler.ts';
 import { ClockReconciler } from './reconcilers/clock-reconciler.ts';
 import { keepDrainedFromLeading } from './reconcilers/drain-reconciler.ts';
 import { FeatureReconciler } from './reconcilers/feature-reconciler.ts';
-import type { LeaderTimer } from './reconcilers/leader-timer.ts';
+import { LeaderTimer } from './reconcilers/leader-timer.ts';
 import { LeaderZoneReconciler } from './reconcilers/leader-zone-reconciler.ts';
 import { keepLocations } from './reconcilers/location-reconciler.ts';
 import { keepRequirement } from './reconcilers/requirement-reconciler.ts';
@@ -75,6 +76,7 @@ export class Admin {
   readonly #locations: LeaderTimer;
   readonly #leaderZones: LeaderZoneReconciler;
   readonly #spread: LeaderTimer | undefined;
+  readonly #certificates: LeaderTimer | null;
   readonly #clocks: ClockReconciler | null;
   #openCount = 0;
   #isClosed = false;
@@ -123,6 +125,7 @@ export class Admin {
       if (kind === 'refused') await log.write({ kind: 'note' }, words);
     };
     this.#spread = brokerGroups && keepLeadersSpread({ replica, clock, brokerGroups, transfer });
+    this.#certificates = keepCertificates(options, observer, log);
     this.#features = new FeatureReconciler({
       replica,
       clock,
@@ -164,6 +167,7 @@ export class Admin {
     this.#locations.close();
     this.#leaderZones.close();
     this.#spread?.close();
+    this.#certificates?.close();
     this.#clocks?.close();
     this.#options.transport.close();
   }
@@ -323,4 +327,11 @@ function pause(clock: Clock): Promise<void> {
   return new Promise((resolve) => {
     clock.setTimer(ADMIN_RETRY_MS, resolve);
   });
+}
+
+function keepCertificates(options: AdminOptions, observer: GroupObserver, log: AdminLog) {
+  const { replica, clock, brokerGroups, mayRun, security } = options;
+  if (!brokerGroups || !mayRun || security?.().isNodeCertificate !== true) return null;
+  const task = new CertificateReconciler({ replica, clock, observer, log, brokerGroups, mayRun });
+  return new LeaderTimer(replica, clock, task);
 }

@@ -77,6 +77,14 @@ export const REQUIREMENT_POLL_MS = 500;
 /** How often the leader looks for members whose location is not recorded yet. */
 export const LOCATION_POLL_MS = 1_000;
 
+export const CERTIFICATES = {
+  /** As often as nodes read their files. */
+  pollMs: 10_000,
+  /** A node that has left passes requests on until its clients have renewed their routes. */
+  graceMs: 30_000,
+  callMs: 5_000,
+} as const;
+
 /** Returning leadership to the zones that the group prefers. */
 export const LEADER_ZONES = {
   pollPeriodMs: 1_000,

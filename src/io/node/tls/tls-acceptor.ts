@@ -9,12 +9,18 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import {
   createServer as createTlsServer,
-  type DetailedPeerCertificate,
   type TLSSocket,
   type Server as TlsServer,
 } from 'node:tls';
 import { assert } from '../../../base/assert.ts';
-import { type Chain, chainOf, endMsOf, labelOf, trustIn } from '../../certificate-chain.ts';
+import {
+  type Chain,
+  chainOf,
+  endMsOf,
+  labelOf,
+  presentedChain,
+  trustIn,
+} from '../../certificate-chain.ts';
 import { identityInAltNames, setVerifiedIdentity } from '../../certificate-identity.ts';
 import { firstBytes } from '../../first-bytes.ts';
 import {
@@ -37,6 +43,8 @@ export interface TlsAcceptorOptions {
   readonly certificate: CertificateSource;
   /** If given, clients are asked for a certificate. A client without a trusted one is admitted without an identity. */
   readonly clientAuthorities?: AuthoritySource | null;
+  /** A revoked certificate counts as an untrusted one. */
+  readonly revocations?: RevocationCheck;
   /** Whether connections in plain text are admitted too. Read for each connection. */
   readonly takesPlainText: boolean;
   /** Called for each plain-text connection. */
@@ -60,6 +68,11 @@ export interface AuthoritySource {
   readonly current: readonly string[];
   /** @returns a function that removes the listener */
   onChange(listener: () => void): () => void;
+}
+
+export interface RevocationCheck {
+  /** @returns false if a certificate of the chain is revoked. Otherwise the connection is closed as soon as one is */
+  admit(connection: Socket, chain: readonly X509Certificate[]): boolean;
 }
 
 export function createTlsAcceptor(options: TlsAcceptorOptions): ConnectionAcceptor {
@@ -159,8 +172,10 @@ class TlsAcceptor implements OpenAcceptor {
     const chain = chainOf(leaf, issuers, authorities.map(parsed));
     // OpenSSL has checked every expiry, except that of an intermediate that serves as the trusted authority.
     const hasExpired = chain.isAnchored && endMsOf(chain.path.at(-1) ?? leaf) <= Date.now();
-    if (!connection.authorized || hasExpired) {
-      const error = connection.authorized ? 'CERT_HAS_EXPIRED' : connection.authorizationError;
+    const isTrusted = connection.authorized && !hasExpired;
+    if (!isTrusted || this.#options.revocations?.admit(connection, chain.path) === false) {
+      const own = hasExpired ? 'CERT_HAS_EXPIRED' : 'CERT_REVOKED';
+      const error = connection.authorized ? own : connection.authorizationError;
       this.#options.onUntrustedClient?.(
         connection.remoteAddress ?? '',
         `${labelOf(leaf)}: ${error}`,
@@ -204,16 +219,6 @@ class TlsAcceptor implements OpenAcceptor {
 
 function parsed(certificate: string | Buffer): X509Certificate {
   return new X509Certificate(certificate);
-}
-
-/** Empty if the client presented nothing. A root is its own issuer. */
-function presentedChain(leaf: Partial<DetailedPeerCertificate> | null): readonly X509Certificate[] {
-  const chain = new Set<Buffer>();
-  for (let each = leaf; each?.raw !== undefined && !chain.has(each.raw); ) {
-    chain.add(each.raw);
-    each = each.issuerCertificate ?? null;
-  }
-  return [...chain].map(parsed);
 }
 
 /** A TCP connection is identified by its two endpoints. */

@@ -7,7 +7,8 @@ import { X509Certificate } from 'node:crypto';
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
 import { type ChannelCredentials, credentials } from '@grpc/grpc-js';
-import { labelOf } from '../../certificate-chain.ts';
+import { labelOf, presentedChain } from '../../certificate-chain.ts';
+import type { RevocationCheck } from './tls-acceptor.ts';
 
 /** A handshake takes two round trips. */
 const HANDSHAKE_MS_MAX = 5_000;
@@ -23,11 +24,12 @@ export interface TlsChannelOptions {
    * connection.
    */
   readonly onPlainText: ((address: string, why: string) => void) | null;
+  readonly revocations?: RevocationCheck;
   readonly onSecured?: (address: string) => void;
 }
 
 export function tlsChannelCredentials(options: TlsChannelOptions): ChannelCredentials {
-  const { context, onSecured } = options;
+  const { context, onSecured, revocations } = options;
   const plainText = credentials.createInsecure();
   // The library takes instances of its own class only, and does not export it.
   const own: ChannelCredentials = Object.assign(credentials.createFromSecureContext(context()), {
@@ -42,7 +44,7 @@ export function tlsChannelCredentials(options: TlsChannelOptions): ChannelCreden
           // A closed socket no longer reports its address.
           const { remoteAddress: host = '', remotePort: port = 0 } = socket;
           try {
-            const secure = await secured(socket, address, context());
+            const secure = await secured(socket, address, context(), revocations);
             onSecured?.(address);
             return { socket: secure, secure: true };
           } catch (error) {
@@ -59,7 +61,12 @@ export function tlsChannelCredentials(options: TlsChannelOptions): ChannelCreden
 }
 
 /** Rejects if the handshake or the verification of the certificate fails. */
-function secured(socket: Socket, address: string, secureContext: SecureContext): Promise<Socket> {
+function secured(
+  socket: Socket,
+  address: string,
+  secureContext: SecureContext,
+  revocations: RevocationCheck | undefined,
+): Promise<Socket> {
   const host = address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
   const name = isIP(host) === 0 ? { servername: host } : {};
   return new Promise((resolve, reject) => {
@@ -80,6 +87,8 @@ function secured(socket: Socket, address: string, secureContext: SecureContext):
     secure.once('error', fail);
     secure.once('close', () => fail(new Error('the connection was closed in the TLS handshake')));
     secure.once('secureConnect', () => {
+      if (revocations?.admit(secure, presentedChain(secure.getPeerCertificate(true))) === false)
+        return fail(new Error('certificate revoked'));
       secure.setTimeout(0);
       secure.off('timeout', late);
       secure.off('error', fail);

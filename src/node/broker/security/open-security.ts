@@ -3,6 +3,8 @@ import { NodeSecurity } from '../../../broker/front/access/node-security.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { NodeDisk } from '../../../io/node/disk/node-disk.ts';
 import { type Requirement, securityText } from '../../../protocol/requests/security.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import { revokedFingerprints } from '../../../store/state/features/settings/certificates.ts';
 import { exitWith } from '../../process/exit.ts';
 import type { KeyWatcher } from '../../process/key-watcher.ts';
 import type { Logger } from '../../process/logger.ts';
@@ -60,6 +62,15 @@ export async function keepRequirement(
     writing = writing.then(() => noteRequirement(disk, directory, required)).catch(exitWith);
   });
   if (noted !== null) security.learn(noted);
+}
+
+/** Call it before the ports open. */
+export function followRevocations({ state }: Pick<Replica, 'state'>, tls: NodeTls): void {
+  const follow = (): void => tls.revoke(revokedFingerprints(state.tables));
+  follow();
+  state.watch((changes) => {
+    if (changes?.some(({ kind }) => kind === 'setting') ?? true) follow();
+  });
 }
 
 function isSame(a: Requirement, b: Requirement): boolean {

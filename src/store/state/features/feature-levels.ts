@@ -40,7 +40,8 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
   {
     level: 6,
     version: '0.6.0',
-    brings: 'rotation of the cluster key; properties that do not count for a once key',
+    brings:
+      'rotation of the cluster key; revocation of certificates; sign-in through OpenID Connect; properties that do not count for a once key',
   },
 ];
 

@@ -19,6 +19,7 @@ import {
 import type { Member, Membership } from '../../../../raft/membership.ts';
 import { SITE_NAME } from '../../../../raft/sites.ts';
 import type { Replica } from '../../../../replica/replica.ts';
+import { revokedCertificates } from '../../../../store/state/features/settings/certificates.ts';
 import type { AdminOutcome } from '../../../../store/state/tables/admin/admin-view.ts';
 import { LeadershipLost } from '../../../common/leadership-lost.ts';
 import type { AdminOptions } from '../admin-ports.ts';
@@ -118,6 +119,11 @@ export class JoinHandler {
   /** Runs before the token is used, so that the token still works once the settings are corrected. */
   #refuseLax({ nodeId, security }: JoinRequest): void {
     const own = this.#options.security?.();
+    const revoked = revokedCertificates(this.#options.replica.state.tables);
+    if (revoked.some(({ fingerprint }) => fingerprint === security?.certificate?.fingerprint))
+      throw refusal(
+        `The certificate of ${nodeId} is revoked. Give it a new one: mq-raft cert issue`,
+      );
     if (own?.required == null) return;
     const requires = `This broker group requires ${securityText(own.required)}`;
     if (security === undefined)

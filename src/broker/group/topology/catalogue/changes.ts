@@ -240,6 +240,7 @@ function creates(request: BrokerRequest): boolean {
 }
 
 function isOneValue(request: BrokerRequest): boolean {
+  if (request.kind === 'certificateRecord' || request.kind === 'certificateRevoke') return true;
   return (
     request.kind === 'quotaPut' || (request.kind === 'settingPut' && request.topic === undefined)
   );
