@@ -10,6 +10,7 @@ import { connect } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { startSecuredCluster } from '../../../bench/secured-cluster.ts';
+import { MESSAGE_TYPE } from '../../../src/protocol/grpc-v2/enums.ts';
 import type { Status, WireMessage } from '../../../src/protocol/grpc-v2/types.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../../src/protocol/remoting/codes.ts';
 import { PULL_FLAG } from '../../../src/protocol/remoting/requests.ts';
@@ -25,14 +26,26 @@ import { BurstClient } from './burst-client.ts';
 import type { Costs } from './cost-counter.ts';
 
 const BOUNDS = {
-  'classic send': { heapBytes: 33_000, bufferBytes: 12_500, promises: 4.8, systemCalls: 2.5 },
+  'classic send': { heapBytes: 22_600, bufferBytes: 12_500, promises: 3, systemCalls: 2.5 },
   'classic send in a batch of 16': {
-    heapBytes: 20_500,
-    bufferBytes: 16_400,
-    promises: 4.1,
+    heapBytes: 13_300,
+    bufferBytes: 15_500,
+    promises: 2.9,
     systemCalls: 2.5,
   },
-  'gRPC send': { heapBytes: 35_000, bufferBytes: 14_500, promises: 4.8, systemCalls: 2.5 },
+  'gRPC send': { heapBytes: 22_800, bufferBytes: 12_300, promises: 2.9, systemCalls: 2.5 },
+  'gRPC send, each to another topic': {
+    heapBytes: 28_300,
+    bufferBytes: 12_600,
+    promises: 2.9,
+    systemCalls: 2.5,
+  },
+  'gRPC send with a delay': {
+    heapBytes: 41_200,
+    bufferBytes: 15_600,
+    promises: 2.9,
+    systemCalls: 2.5,
+  },
   'gRPC receive and acknowledge': {
     heapBytes: 41_000,
     bufferBytes: 13_500,
@@ -56,6 +69,7 @@ const QUEUE_COUNT = 4;
 const BURSTS_PER_ROUND = 6;
 const ROUND_COUNT = 16;
 const BODY = Buffer.alloc(1_024, 'm');
+const DELAY_SECONDS = 3_600;
 const CODE_OK = 20_000;
 
 type Path = keyof typeof BOUNDS;
@@ -63,7 +77,8 @@ type Path = keyof typeof BOUNDS;
 type Burst = () => Promise<number> | Promise<void>;
 type Ports = { readonly grpc: string; readonly remoting: string };
 
-const burstOf = <T>(make: () => T) => Array.from({ length: BURST_SIZE }, make);
+const burstOf = <T>(make: (at: number) => T) =>
+  Array.from({ length: BURST_SIZE }, (_, at) => make(at));
 
 function burstsAt(owner: Owner, node: Ports, options: SenderOptions): Record<Path, Burst> {
   const classic = openSender('remoting', node.remoting, options);
@@ -77,7 +92,14 @@ function burstsAt(owner: Owner, node: Ports, options: SenderOptions): Record<Pat
     equal(answers.length, requests.length);
     for (const { status } of answers) equal(status.code, CODE_OK, status.message);
   };
-  const aSend = () => ({ messages: [rawMessage(name, { keys: [randomUUID()] }, { body: BODY })] });
+  const sendTo = (topicAt: (at: number) => string, system: object = {}) => {
+    const aMessage = (at: number) =>
+      rawMessage(topicAt(at), { keys: [randomUUID()], ...system }, { body: BODY });
+    return succeed(
+      'sendMessage',
+      burstOf((at) => ({ messages: [aMessage(at)] })),
+    );
+  };
   const receive = async (batchSize: number) => {
     const poll = pollRequest(name, name, { batchSize });
     const elements = await grpc.call<{ message: WireMessage | null }>('receiveMessage', [poll]);
@@ -97,7 +119,13 @@ function burstsAt(owner: Owner, node: Ports, options: SenderOptions): Record<Pat
       const sending = Array.from({ length: BURST_SIZE / BATCH_SIZE }, batches.send);
       for (const refusal of await Promise.all(sending)) equal(refusal, null);
     },
-    'gRPC send': () => succeed('sendMessage', burstOf(aSend)),
+    'gRPC send': () => sendTo(() => name),
+    'gRPC send, each to another topic': () => sendTo((at) => `${name}-${at}`),
+    'gRPC send with a delay': () =>
+      sendTo(() => `${name}-delayed`, {
+        messageType: MESSAGE_TYPE.delay,
+        deliveryTimestamp: { seconds: Math.ceil(Date.now() / 1_000) + DELAY_SECONDS, nanos: 0 },
+      }),
     'gRPC receive and acknowledge': () => receive(BURST_SIZE),
     'lone gRPC receive and acknowledge': () => receive(1),
     'classic pull of 32': async () => {
