@@ -103,6 +103,7 @@ test('during a rotation both keys register, and after it only the new one', asyn
   equal((await old.register(N1, WAIT_MS)).kind, 'recorded');
   equal((await renewed.register({ ...N1, sequence: 2 }, WAIT_MS)).kind, 'recorded');
   deepEqual(await stranger.keys([NEW.fingerprint, OLD.id], WAIT_MS), {
+    certificate: undefined,
     keyCount: 2,
     fingerprints: [NEW.fingerprint],
   });

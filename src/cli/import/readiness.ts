@@ -321,7 +321,8 @@ function producerRemarks({ clientId, language, version }: SourceClient): readonl
     return [{ problem, todo: 'set producer.WithRetry(16)' }];
   }
   if (language === 'CPP') {
-    const problem = 'with the C++ client, and those built on it, some sends fail at a leader election';
+    const problem =
+      'with the C++ client, and those built on it, some sends fail at a leader election';
     return [{ problem, todo: 'repeat failed sends; a repeated send can be stored twice' }];
   }
   return [untried(language)];

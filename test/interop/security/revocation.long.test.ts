@@ -134,7 +134,7 @@ test('a revoked certificate opens nothing, and nobody else is disturbed', async 
     (await listed()).revoked.map(({ name }: { name: string }) => name),
     ['app', 'stolen', `broker-a/${down}`],
   );
-  match(await run('events --broker-group broker-a'), /admin +cert revoke app/);
+  match(await run('events --broker-group broker-a'), /admin\s+cert revoke app/);
 
   await b.kill('b1');
   await b.startNode('b1');

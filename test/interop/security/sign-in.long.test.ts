@@ -120,7 +120,7 @@ async function inATerminal(world: World): Promise<void> {
   match(await printed(world, 'account', 'notes', '--losses'), /alice \(admin\)/);
   match(await printed(world, 'events'), /alice \(admin\)/);
   const audit = (await mqRaft(world, 'audit', 'list').end()).stdout;
-  match(audit, /alice \(admin\).*topicPurge/);
+  match(audit, /alice \(admin\).*\s+topicPurge/);
   ok(!audit.includes(readFileSync(tokenPath, 'utf8').trim()));
 }
 

@@ -53,7 +53,8 @@ interface ReconcileOptions {
 export const reconcileVerb: Verb = {
   name: 'reconcile',
   short: null,
-  description: 'list the messages lost in a site failover or with a broker group, from old directories',
+  description:
+    'list the messages lost in a site failover or with a broker group, from old directories',
   help: `The directories are only read. Give all that you have, of all broker groups.
 --resend stores each message once, however often you run it.
 
