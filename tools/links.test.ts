@@ -58,7 +58,7 @@ test('the pages of the package link only to what it has, and its image is built 
   );
   const context = readFileSync('deploy/Dockerfile.dockerignore', 'utf8').split('\n');
   deepEqual(
-    files.filter((each) => !context.includes(`!${each}`)),
+    files.filter((each) => !each.startsWith('!') && !context.includes(`!${each}`)),
     ['dist/src'],
   );
 });

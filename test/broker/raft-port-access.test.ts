@@ -87,12 +87,15 @@ test('an outsider may ask for the ids that a deletion or an import needs', async
   }
 });
 
+/** A join token or an ID token takes the place of credentials. */
+const WITH_OWN_PROOF = ['join', 'signInProvider', 'signIn'];
+
 test("a broker's address does not replace credentials where they are required", async () => {
   const local = await openBroker({ accessMode: 'local-admin' });
   deepEqual(await refusedKinds(local.access, BROKER), ALL);
   const enforced = await openBroker({ accessMode: 'enforce', gate: { isAdminFromBrokers: true } });
   deepEqual(
     await refusedKinds(enforced.access, BROKER),
-    FORMS.map(({ kind }) => kind).filter((kind) => kind !== 'join'),
+    FORMS.map(({ kind }) => kind).filter((kind) => !WITH_OWN_PROOF.includes(kind)),
   );
 });

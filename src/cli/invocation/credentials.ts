@@ -14,6 +14,8 @@ import { CLI_EXIT } from './exit-codes.ts';
 
 export interface CredentialFlags {
   readonly credentials?: string;
+  /** Set by `login`, which uses none. */
+  readonly isAnonymous?: true;
 }
 
 type KeyIdentity = Credentials & { readonly clusterKey: string; readonly keyPath: string };
@@ -22,11 +24,12 @@ export type Identity = CallCredentials | KeyIdentity | { readonly certificatePat
 
 /** @returns null if no credentials are given */
 export function chosenCredentials(
-  { credentials: path }: CredentialFlags,
+  { credentials: path, isAnonymous }: CredentialFlags,
   { files, variables }: Pick<CliEnvironment, 'files' | 'variables'>,
   ofContext: string | null,
   note: (text: string) => void,
 ): Identity | null {
+  if (isAnonymous) return null;
   const { MQ_RAFT_USER: user = '', MQ_RAFT_SECRET: secret = '' } = variables;
   if (path !== undefined) return readCredentials(resolve(path), files, note);
   if (user !== '' && secret !== '') return { user: checkedUser(user, 'MQ_RAFT_USER'), secret };

@@ -113,8 +113,6 @@ export interface GlobalOptions extends TlsFlags, CredentialFlags {
   readonly group?: string;
   /** Name servers to ask in place of the chosen addresses. The context's other choices stay. */
   readonly instead?: readonly string[];
-  /** Set by `login`, which uses no credentials. */
-  readonly isAnonymous?: true;
 }
 
 /** @returns the invocation and the function that closes it */
@@ -232,9 +230,7 @@ function reachOf(
   const chosen = chosenTarget(options, environment);
   const tls = chosenTls(options, environment.variables, chosen.context?.tls ?? null);
   const ofContext = chosen.context?.credentials ?? null;
-  const credentials: Identity | null = options.isAnonymous
-    ? null
-    : chosenCredentials(options, environment, ofContext, note);
+  const credentials = chosenCredentials(options, environment, ofContext, note);
   if (credentials !== null && 'certificatePath' in credentials) {
     environment.connectWithTls({ caPath: tls?.caPath ?? null, ...credentials });
   } else {

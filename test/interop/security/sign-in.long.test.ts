@@ -34,9 +34,11 @@ async function aWorld(owner: Owner): Promise<World> {
   const provider = await TestProvider.start([pageUrl]);
   owner.after(() => provider.close());
   await atNewestLevel(() => scene.addUser({ user: 'admin', secret: 'correct horse' }, '--super'));
-  const set = (...words: string[]) => scene.mqRaft('cluster', 'settings', 'set', ...words, '--yes');
-  await atNewestLevel(() => set('oidc-issuer', provider.issuer));
-  await set('oidc-users', 'mq-admins=admin,mq-support=viewer');
+  const manual = readFileSync('docs/access.md', 'utf8');
+  for (const [line] of manual.matchAll(/cluster settings set oidc-.*/g)) {
+    const words = line.replace(/https:.*/, provider.issuer).split(' ');
+    await atNewestLevel(() => scene.mqRaft(...words));
+  }
   await scene.mqRaft('topic', 'create', 'orders');
   const browser = await startBrowser(path ?? '');
   owner.after(() => browser.close());
