@@ -200,8 +200,10 @@ const named = (...kinds: readonly string[]) => FORMS.filter(({ kind }) => kinds.
 test('whatever a user receives or causes to be stored, a rule allows', async () => {
   const random = new Prng(1);
   const drawer = new RequestDrawer(random, { offsets: [], handles: [], ids: [] });
-  // A super user may have everything.
-  const forms = FORMS.filter((form) => form.needsOf(drawer.draw(form)) !== 'operator');
+  // A super user may have everything. A sign-in has no user yet, and touches no message (sign-in.test.ts).
+  const forms = FORMS.filter(
+    (form) => form.needsOf(drawer.draw(form)) !== 'operator' && !form.kind.startsWith('signIn'),
+  );
   const mixed = Array.from({ length: extent(0, 5) }, () => ({
     forms,
     rights: [...OWN, ...OTHERS].filter(() => intBelow(random, 2) === 0),

@@ -75,7 +75,7 @@ test('the broker accepts the cache that the build wrote', () => {
   const bundle = fileURLToPath(new URL('../../bundles/broker.js', import.meta.url));
   ok(readdirSync(dirname(bundle)).some((name) => /^broker\.js\..*\.cache$/.test(name)));
   // Another version of Node has made the build: repeat its last step with this one.
-  if (!existsSync(bundle + SUFFIX)) execFileSync(process.execPath, ['tools/warm-programs.mjs']);
+  if (!existsSync(bundle + SUFFIX)) execFileSync(process.execPath, ['deploy/warm-programs.mjs']);
   equal(
     String(
       execFileSync(process.execPath, [...BROKER_NODE_FLAGS, '-p', check, bundle], { env: {} }),

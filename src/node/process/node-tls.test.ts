@@ -11,7 +11,7 @@ import { Client } from '@grpc/grpc-js';
 import { pino } from 'pino';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
 import { Company, type Issued } from '../../../test/tls/company.ts';
-import { trustIn } from '../../io/certificate-chain.ts';
+import { fingerprintOf, trustIn } from '../../io/certificate-chain.ts';
 import { verifiedIdentityOf } from '../../io/certificate-identity.ts';
 import { REREAD_PERIOD_MS } from '../../io/node/tls/certificate-watcher.ts';
 import { tlsChannelCredentials } from '../../io/node/tls/tls-channel.ts';
@@ -31,6 +31,7 @@ const stranger = company.node('n3', sibling);
 type Chain = readonly [Issued, ...Issued[]];
 const pemOf = (chain: readonly Issued[]) => chain.map(({ cert }) => cert).join('');
 const endOf = ({ cert }: Issued) => Date.parse(new X509Certificate(cert).validTo);
+const idOf = ({ cert }: Issued) => ({ fingerprint: fingerprintOf(new X509Certificate(cert)) });
 const fingerprintsOf = (chain: Chain) =>
   chain.map(({ cert }) => new X509Certificate(cert).fingerprint);
 let nodeCount = 0;
@@ -214,13 +215,13 @@ test('where peers can fall back to plain text, the node starts and reports the f
 test('a certificate expires with the first of its chain, in tls-cert or in tls-ca', async (t) => {
   const short = company.authority('Short', root, { days: 5 });
   const leaf = company.node('n1', short);
-  const report = { expiresAtMs: endOf(short), authority: 'Short', isEnding: true };
+  const report = { expiresAtMs: endOf(short), authority: 'Short', isEnding: true, ...idOf(leaf) };
   for (const node of [await aNode(t, [leaf, short], [root]), await aNode(t, [leaf], [short])]) {
     deepEqual(node.tls.certificate(), report);
     match(node.log(), /tls\.certificate_expiring.*Short/);
   }
   const { tls } = await aNode(t, [n1, short, ours], [root, expired]);
-  deepEqual(tls.certificate(), { expiresAtMs: endOf(n1), isEnding: false });
+  deepEqual(tls.certificate(), { expiresAtMs: endOf(n1), isEnding: false, ...idOf(n1) });
 });
 
 test('an expired intermediate in tls-ca identifies nobody', async (t) => {
