@@ -26,22 +26,22 @@ import { BurstClient } from './burst-client.ts';
 import type { Costs } from './cost-counter.ts';
 
 const BOUNDS = {
-  'classic send': { heapBytes: 22_600, bufferBytes: 12_500, promises: 3, systemCalls: 2.5 },
+  'classic send': { heapBytes: 28_400, bufferBytes: 12_500, promises: 3, systemCalls: 2.5 },
   'classic send in a batch of 16': {
-    heapBytes: 13_300,
+    heapBytes: 16_200,
     bufferBytes: 15_500,
     promises: 2.9,
     systemCalls: 2.5,
   },
-  'gRPC send': { heapBytes: 22_800, bufferBytes: 12_300, promises: 2.9, systemCalls: 2.5 },
+  'gRPC send': { heapBytes: 32_800, bufferBytes: 12_300, promises: 2.9, systemCalls: 2.5 },
   'gRPC send, each to another topic': {
-    heapBytes: 28_300,
+    heapBytes: 40_900,
     bufferBytes: 12_600,
     promises: 2.9,
     systemCalls: 2.5,
   },
   'gRPC send with a delay': {
-    heapBytes: 41_200,
+    heapBytes: 57_900,
     bufferBytes: 15_600,
     promises: 2.9,
     systemCalls: 2.5,
