@@ -117,7 +117,7 @@ export interface Session {
   readonly token: string | null;
   /** null: anonymous. */
   readonly user: string | null;
-  /** Who has signed in through the identity provider, with the rights of `user`. */
+  /** The name of a person who signed in through the identity provider, and has the rights of `user`. */
   readonly person: string | null;
   readonly hasProvider: boolean;
   readonly hasAccessControl: boolean;

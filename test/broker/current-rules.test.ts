@@ -349,6 +349,23 @@ suite('without a leader', () => {
     gate.require(principalOf('alice'), 'anyUser', STATUS, 'diagnosis');
   });
 
+  test('a node certificate lapses on the client ports like a user, and not among peers', async () => {
+    const { gate, loseLeader, pass } = await openMember();
+    const holder = gate.principalOf(null, '10.0.0.1:1', { role: 'node', name: 'n9' });
+    const ask = (purpose: 'any' | 'read') => () =>
+      gate.require(holder, [onTopic(TOPIC, 'sub')], STATUS, purpose);
+    ask('any')();
+    await loseLeader();
+    await pass(STALE_MS);
+    throws(ask('any'), { code: 'timeout' });
+    ask('read')();
+    await pass(UNCONFIRMED_MS_MAX);
+    throws(ask('read'), { code: 'timeout' });
+    const peer = { kind: 'node', isPeer: true } as const;
+    gate.require(peer, 'operator', STATUS);
+    gate.requireNode(peer, { kind: 'replicate' });
+  });
+
   test('a member goes by a change that it got just before its leader was lost', async () => {
     const { add, ask, catchUp, loseLeader, pass } = await openMember();
     await add('bob');

@@ -29,7 +29,7 @@ export interface RunOptions {
   readonly rows: readonly FaultRow[];
   readonly workloads: readonly WorkloadName[];
   readonly nodeCount: 1 | 3 | 5;
-  /** Of the workload `machines`. */
+  /** How many broker groups the workload `machines` starts. */
   readonly groupCount?: number;
   readonly seconds: number;
   readonly seed: number;

@@ -1,7 +1,7 @@
 /** The end of a log marks the messages that existed at some moment. A poll's filter skips only those (`STOPPED`). */
 import type { LogEnd } from '../../protocol/requests/consume.ts';
 
-/** What is read of a replica. */
+/** The part of a replica that this file uses. */
 interface Logged {
   readonly log: { readonly durable: { readonly last: { readonly term: number } } };
   status(): { readonly endOffset: number; readonly groupId: string };

@@ -1,4 +1,4 @@
-/** Who has not done a step of a rotation. The next step would cut such a server off, or its users. */
+/** The servers that have not finished the current step of a key rotation. The next step would cut such a server off, or its users. */
 import { ARCHIVE_LAG_MS_MAX } from '../../protocol/requests/archive.ts';
 import { plural } from '../output/text.ts';
 import type { Rotation } from '../production/key-files.ts';

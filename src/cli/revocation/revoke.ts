@@ -60,7 +60,7 @@ async function revokeOne(
 ): Promise<CliExit> {
   const { client, output, print, signal } = invocation;
   const certificate = certificateOf(given, invocation);
-  await requireUnused(certificate.fingerprint, invocation);
+  const silent = await requireUnused(certificate.fingerprint, invocation);
   const request = { kind: 'certificateRevoke', ...certificate, isDryRun } as const;
   await client().askCatalogue(request, { signal });
   const label = printable(certificate.name || certificate.fingerprint);
@@ -69,8 +69,12 @@ async function revokeOne(
   for (const name of await client().brokerGroupNames()) {
     await client().askGroup(name, request, { signal });
   }
-  const told = { kind: 'certificateRevoked', ...certificate };
+  const told = { kind: 'certificateRevoked', ...certificate, silent };
   print(output === 'json' ? jsonLine(told) : `revoked the certificate ${label}\n`);
+  if (silent.length > 0)
+    invocation.note(
+      `warning: no answer from ${silent.join(', ')}. A server that is cut off accepts a node certificate on its raft port until it has caught up. If the certificate was stolen, stop that server meanwhile`,
+    );
   return CLI_EXIT.ok;
 }
 
@@ -86,8 +90,12 @@ function certificateOf(given: string, { environment }: Invocation): Named {
   return { fingerprint: fingerprintOf(first.certificate), name };
 }
 
-/** The catalogue knows the certificates that members had some seconds ago. This asks every server what it has now. */
-async function requireUnused(fingerprint: string, invocation: Invocation): Promise<void> {
+/**
+ * The catalogue knows the certificates that members had some seconds ago. This asks every server what it has now.
+ *
+ * @returns the members that have not answered
+ */
+async function requireUnused(fingerprint: string, invocation: Invocation): Promise<string[]> {
   const { credentials, environment } = invocation;
   const own = credentials !== null && 'certificatePath' in credentials ? credentials : null;
   const ownChain = own === null ? [] : readCertificates(own.certificatePath, environment);
@@ -102,6 +110,7 @@ async function requireUnused(fingerprint: string, invocation: Invocation): Promi
     members.filter(({ said }) => uses(said)).map(labelOf)[0] ??
     nameServers.find(({ said }) => uses(said))?.address;
   if (holder !== undefined) throw brokerError('certificateInUse', { holder });
+  return members.filter(({ said }) => 'why' in said).map(labelOf);
 }
 
 async function showList({ client, output, print, signal }: Invocation): Promise<CliExit> {

@@ -14,7 +14,7 @@ export const PERSON_LENGTH_MAX = 60;
 export interface Claims {
   readonly user: string;
   readonly expiresAtMs: number;
-  /** Who has signed in through the identity provider. Any text without control characters. */
+  /** The name of a person who signed in through the identity provider. Any text without control characters. */
   readonly person?: string;
 }
 

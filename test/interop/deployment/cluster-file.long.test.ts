@@ -174,6 +174,28 @@ async function retireThird(operator: Operator): Promise<void> {
   );
 }
 
+/** The retired broker group, the replaced machine and the replaced disk. */
+async function assertRevoked({ run, site }: Operator): Promise<void> {
+  const gone = ['a/n3', 'a/n4', 'b/n3-b', 'b/n4-b', 'c/n1-c', 'c/n2-c', 'c/n3-c'];
+  await site.until(OPERATOR, `[ $(mq-raft cert list | grep -c '^revoked') -ge ${gone.length} ]`);
+  const { revoked } = JSON.parse(await run('mq-raft cert list -o json'));
+  deepEqual(
+    revoked.map(({ name }: { name: string }) => name).sort(),
+    gone.map((name) => `broker-${name}`),
+  );
+}
+
+/** Voters, standbys, name servers and the archiver get each of the three files by the printed line. */
+async function rotateKey({ run }: Operator): Promise<void> {
+  await run("cp payments/access.key stolen.key && echo 'key-generation: 2' >> cluster.yaml");
+  for (let said = ''; !said.includes('done: cluster payments matches'); ) {
+    said = await run('mq-raft cluster apply cluster.yaml --yes --no-wait 2>&1');
+    for (const line of said.match(/(?<=^ *)(for host|ssh) .*/gm) ?? []) await run(line);
+  }
+  equal((await run('mq-raft key show')).match(/^broker-\S+ +\w{8} +2 /gm)?.length, 12);
+  match(await run('mq-raft user list --credentials stolen.key 2>&1 || :'), /different cluster key/);
+}
+
 async function scenario(owner: Owner): Promise<void> {
   const operator = new Operator(await Site.open(owner, MACHINES));
   const { run, site } = operator;
@@ -215,6 +237,8 @@ async function scenario(owner: Owner): Promise<void> {
   operator.edit();
   await operator.applyNext(4);
   await assertChecksNameServers(operator);
+  await assertRevoked(operator);
+  await rotateKey(operator);
   await operator.next(async (line) => {
     const output = await run(`${line} --allow slowDisk`);
     if (line.includes('west'))
@@ -275,7 +299,7 @@ async function scenario(owner: Owner): Promise<void> {
 }
 
 test(
-  'one file takes a cluster through growth, a retirement, a replacement, a drill and a failover, and no message is lost',
+  'one file takes a cluster through growth, a retirement, a replacement, a key rotation, a drill and a site failover, and no message is lost',
   { skip: whyNoContainers() ?? false },
   () => owning(scenario, 3 * LONG_BODY_TIMEOUT_MS),
 );

@@ -24,6 +24,8 @@ async function scenario(owner: Owner, python: string): Promise<void> {
   // Without `multi on`, the resolver takes only the first line of a name.
   appendFileSync(join(site.cwd, 'hosts'), HOSTS.map((host) => `${host} mq.example.com\n`).join(''));
   site.variables['RESOLV_MULTI'] = 'on';
+  // gRPC's own resolver takes all A records of a name from DNS, but only one line from the hosts file.
+  site.variables['GRPC_DNS_RESOLVER'] = 'native';
   site.variables['MQ_RAFT_BROKER_SEGMENT_SIZE_BYTES'] = String(8 * 2 ** 20);
   makeServers(site, HOSTS);
   const groups = /```yaml\n([^`]*shared-name[^`]*)```/.exec(readFileSync(PAGE, 'utf8'))?.[1];

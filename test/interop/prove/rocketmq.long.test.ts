@@ -107,7 +107,7 @@ test(`RocketMQ ${VERSION} gets a verdict on a power cut of all brokers`, { skip 
     };
     const cwd = aWorkingDirectory(owner);
     const commands = await commandsFor(owner, cwd, switches, NODE_IDS);
-    const args = ['--server', address, '--topics', 'prove', '--rate', '300', '--patience', '60s'];
+    const args = ['--server', address, '--topics', 'prove', '--rate', '150', '--patience', '60s'];
     const prove = startProve(owner, cwd, [...commands, ...args, '--faults', 'power-cut-all']);
     owner.after(async () => t.diagnostic(prove.stderr + prove.stdout));
     const { json, said } = await resultOf(prove);

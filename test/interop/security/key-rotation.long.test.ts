@@ -59,7 +59,7 @@ async function openScene(t: TestContext, clientAuth: 'nodes' | 'off') {
   const copyTo = (names: readonly string[]) => {
     for (const name of names) copyFileSync(keyOf('access'), keyOf(name));
   };
-  return { cwd, a, b, start, run, senderAt, copyTo, keyOf };
+  return { caPath, flagsOf, cwd, a, b, start, run, senderAt, copyTo, keyOf };
 }
 
 type Scene = Awaited<ReturnType<typeof openScene>>;
@@ -120,6 +120,35 @@ async function rotateWithFailures(scene: Scene, down: string): Promise<string> {
   return stdout;
 }
 
+/** The copy runs with the new key, and its backup has the secrets under the old one. */
+async function restoreFromBefore(t: TestContext, scene: Scene): Promise<void> {
+  const { caPath, cwd, flagsOf, keyOf, senderAt } = scene;
+  const copy = await TestCluster.plan({
+    nodeCount: 1,
+    nodePrefix: 'm',
+    directoryOf: (nodeId) => join(cwd, 'copy', nodeId),
+    brokerArgs: ['--access-mode', 'enforce'],
+    argsOf: () => flagsOf('access'),
+  });
+  t.after(() => copy.close());
+  const node = copy.node('m1');
+  const run = (words: string) => new CommandProcess(t, cwd, words.split(' ')).end();
+  const restored = await run(`restore before --to copy --node m1=${node.raft} --cluster-id drill`);
+  equal(restored.code, 0, restored.stderr);
+  await copy.startNameServer(flagsOf('namesrv'));
+  await copy.startRenamed('m1', 'drill');
+  const target = `--endpoints ${node.raft} --ca ${caPath} --credentials ${keyOf('access')}`;
+  const isUnopened = async () =>
+    /no key opens 1 secret/.test((await run(`key show ${target}`)).stdout);
+  await waitFor('the secret that no key opens', async () => (await isUnopened()) || null);
+  const sender = senderAt(node, 'grpc', APP);
+  ok((await sender.send()) !== null);
+  const resealed = await run(`key reseal access.key.before-2 ${target}`);
+  equal(resealed.code, 0, resealed.stderr);
+  await waitFor('a send after the reseal', async () => (await sender.send()) === null || null);
+  match((await senderAt(node, 'grpc', OLD.operator).send()) ?? '', /different cluster key/);
+}
+
 for (const clientAuth of ['nodes', 'off'] as const) {
   const how = clientAuth === 'nodes' ? 'certificates' : 'the key';
   test(`no send fails in a rotation, with nodes that know each other by ${how}`, async (t) => {
@@ -137,6 +166,7 @@ for (const clientAuth of ['nodes', 'off'] as const) {
     );
     const thief = senderAt(b.node('b1'), 'grpc', OLD.operator);
     equal(await thief.send(), null);
+    await run('backup before --broker-group broker-a');
 
     match(await rotateWithFailures(scene, down), /key reseal access\.key\.before-2/);
 
@@ -164,5 +194,6 @@ for (const clientAuth of ['nodes', 'off'] as const) {
     await b.startNode('b1');
     const restarted = senderAt(b.node('b1'), 'grpc', APP);
     await waitFor('a send after a restart', async () => (await restarted.send()) === null || null);
+    await restoreFromBefore(t, scene);
   });
 }

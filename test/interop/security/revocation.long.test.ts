@@ -6,6 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { CertificateIdentity } from '../../../src/io/certificate-identity.ts';
 import { createAuthority, issueCertificate } from '../../../src/io/x509.ts';
+import { aCrl, NO_OPENSSL } from '../../openssl-crl.ts';
 import { APP, atNewestLevel, CLUSTER_KEY } from '../helpers/access-scene.ts';
 import { aWorkingDirectory, CommandProcess } from '../helpers/dev-process.ts';
 import { openSender } from '../helpers/secured-sender.ts';
@@ -19,6 +20,7 @@ const HOLDERS: readonly CertificateIdentity[] = [
   { role: 'namesrv', name: 'namesrv' },
   { role: 'user', name: 'admin' },
   { role: 'user', name: 'app' },
+  { role: 'node', name: 'listed' },
 ];
 
 async function openScene(t: TestContext) {
@@ -32,7 +34,9 @@ async function openScene(t: TestContext) {
     const { cert, key } = issueCertificate(authority, { ...VALIDITY, identity, hosts });
     writeFileSync(pathOf(identity.name), cert + key);
   }
+  const publishCrl = aCrl(cwd, authority);
   const flagsOf = (name: string) => [
+    ...['--tls-crl', join(cwd, 'ca.crl')],
     ...['--tls-cert', pathOf(name), '--tls-key', pathOf(name), '--tls-ca', pathOf('ca')],
     ...['--tls-mode', 'required', '--tls-client-auth', 'nodes', '--access-key-file', pathOf('key')],
   ];
@@ -81,15 +85,17 @@ async function openScene(t: TestContext) {
     t.after(() => sender.close());
     return () => sender.send().catch(String);
   };
-  return { a, b, thief, attempt, listed, run, senderAt };
+  return { a, b, thief, publishCrl, attempt, listed, run, senderAt };
 }
 
-test('a revoked certificate opens nothing, and nobody else is disturbed', async (t) => {
-  const { a, b, thief, attempt, listed, run, senderAt } = await openScene(t);
+test('a revoked certificate opens nothing, and nobody else is disturbed', {
+  skip: NO_OPENSSL,
+}, async (t) => {
+  const { a, b, thief, publishCrl, attempt, listed, run, senderAt } = await openScene(t);
   const { leader } = JSON.parse(await run('status -o json')).groups[0];
   const [down = '', other = ''] = a.nodes.map(({ nodeId }) => nodeId).filter((id) => id !== leader);
   const serving = [a.node(leader), a.node(other), b.node('b1')];
-  const holders = [down, 'app', 'stolen'];
+  const holders = [down, 'app', 'stolen', 'listed'];
   const senders = new Map(holders.map((name) => [name, serving.map((at) => senderAt(at, name))]));
   const outcomesOf = (name: string) => Promise.all(senders.get(name)!.map((send) => send()));
   const isOut = async (name: string) => (await outcomesOf(name)).every((why) => why !== null);
@@ -113,9 +119,13 @@ test('a revoked certificate opens nothing, and nobody else is disturbed', async 
   await run('cert revoke app.pem --dry-run');
   deepEqual(await outcomesOf('app'), [null, null, null]);
   for (const name of ['app', 'stolen']) {
-    equal(await run(`cert revoke ${name}.pem`), `revoked the certificate ${name}\n`);
+    const { stdout, stderr } = await attempt(`cert revoke ${name}.pem`);
+    equal(stdout, `revoked the certificate ${name}\n`);
+    match(stderr, new RegExp(`no answer from broker-a/${down}\\.`));
     await waitFor(`the refusal of ${name}`, async () => (await isOut(name)) || null);
   }
+  publishCrl('listed.pem');
+  await waitFor('the refusal by the CRL', async () => (await isOut('listed')) || null);
   // It has the cluster key too.
   await thief.startNode('n1');
   const refused = /CERT_REVOKED.*namesrv.registration_refused/s;
@@ -140,5 +150,6 @@ test('a revoked certificate opens nothing, and nobody else is disturbed', async 
   await b.startNode('b1');
   const send = senderAt(b.node('b1'));
   await waitFor('a send after a restart', async () => (await send()) === null || null);
-  match((await senderAt(b.node('b1'), down)()) ?? '', /Authentication is required/);
+  for (const name of [down, 'listed'])
+    match((await senderAt(b.node('b1'), name)()) ?? '', /Authentication is required/);
 });

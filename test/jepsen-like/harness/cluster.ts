@@ -42,7 +42,7 @@ export class Cluster {
   readonly nameServers: readonly string[];
   readonly watch: StatusWatch;
   readonly plan: RunPlan;
-  /** Of further broker groups, which no step of the schedule touches. */
+  /** The nodes of the other broker groups. No step of the schedule touches them. */
   readonly laterNodes: readonly BrokerNode[];
   /** The founders of each broker group. */
   readonly groups: readonly {

@@ -146,12 +146,9 @@ export class AccessGate {
    */
   require(principal: Principal, needs: Needs, request: Named, purpose: Purpose = 'any'): void {
     if (needs === 'anybody') return;
-    if (principal.kind === 'node') {
-      if (this.#authenticator.hasLostKey(principal)) throw brokerError('keyRetired');
-      return;
-    }
     this.requireCurrent(principal, needs, purpose);
-    this.#enforce(principal, needs, request);
+    if (principal.kind !== 'node') this.#enforce(principal, needs, request);
+    else if (this.#authenticator.hasLostKey(principal)) throw brokerError('keyRetired');
   }
 
   /**
@@ -168,7 +165,7 @@ export class AccessGate {
   ): Principal | Promise<Principal> {
     if (needs === 'anybody') return principal;
     if (principal.kind === 'node') {
-      this.require(principal, needs, request);
+      this.require(principal, needs, request, purpose);
       return principal;
     }
     const needsRights = this.#needsUserRights(principal, needs);
@@ -197,8 +194,7 @@ export class AccessGate {
 
   /** @throws BrokerError timeout if the decision would rest on a copy that is not known to be current */
   requireCurrent(principal: Principal, needs: Needs, purpose: Purpose): void {
-    if (principal.kind !== 'node' && !this.#isCovered(principal, needs, purpose))
-      throw this.#rules.tryAgain();
+    if (!this.#isCovered(principal, needs, purpose)) throw this.#rules.tryAgain();
   }
 
   /** The version of the user by which a caller was authorized, for the leader to check. null: the caller needed none. */
@@ -279,8 +275,14 @@ export class AccessGate {
   /**
    * A node that does not enforce access control may have missed that its group now requires enforcement. A node without a
    * cluster key cannot be in such a group.
+   *
+   * A node certificate may have been revoked. The raft port accepts it all the same, because only peers can bring that news.
    */
-  #isCovered(principal: Client, needs: Needs, purpose: Purpose): boolean {
+  #isCovered(principal: Principal, needs: Needs, purpose: Purpose): boolean {
+    if (principal.kind === 'node') {
+      const isExempt = principal.isPeer === true || principal.keyId !== undefined;
+      return isExempt || this.#rules.covers(purpose, this.mode === 'enforce');
+    }
     if (this.#needsUserRights(principal, needs))
       return this.#rules.covers(purpose, this.mode === 'enforce');
     if (

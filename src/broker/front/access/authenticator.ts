@@ -63,12 +63,18 @@ export interface UserPrincipal extends Origin, Keyed {
   readonly sealedSecret?: string;
   /** Set when the user presented a token. */
   readonly expiresAtMs?: number;
-  /** Set when the token names who has signed in. It gives no right. */
+  /** The person's name in a token from the identity provider. It gives no right. */
   readonly person?: string;
 }
 
 /** The caller of a request. `nobody` has no credentials, or invalid ones. */
-export type Principal = Unidentified | UserPrincipal | ({ readonly kind: 'node' } & Keyed);
+export type Principal = Unidentified | UserPrincipal | NodePrincipal;
+
+interface NodePrincipal extends Keyed {
+  readonly kind: 'node';
+  /** Set on the raft port. */
+  readonly isPeer?: true;
+}
 
 interface Unidentified extends Origin {
   readonly kind: 'nobody';

@@ -23,7 +23,6 @@ export function authorizedGateway(
   principal: Principal,
   gateway: BrokerGateway,
 ): BrokerGateway {
-  if (principal.kind === 'node') return gateway;
   return {
     call: (request, context) => {
       const needs = BROKER_CALLS.formOf(request).needsOf(request);

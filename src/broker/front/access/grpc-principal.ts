@@ -36,9 +36,11 @@ export function claimOf(metadata: { get(name: string): readonly unknown[] }): Cl
   return { proof, certificate: identityInMetadata(metadata) };
 }
 
+/** For the raft port. */
 export function principalOfCall(gate: AccessGate, call: SignedCall): Principal {
   const { proof, certificate } = claimOf(call.metadata);
-  return gate.principalOf(proof, call.getPeer(), certificate);
+  const principal = gate.principalOf(proof, call.getPeer(), certificate);
+  return principal.kind === 'node' ? { ...principal, isPeer: true } : principal;
 }
 
 interface OpenCall {

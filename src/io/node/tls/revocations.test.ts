@@ -1,6 +1,5 @@
 /** Revocation lists as OpenSSL writes them. */
 import { deepEqual, equal, match, throws } from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { Socket } from 'node:net';
@@ -9,13 +8,13 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { ManualClock } from '../../../../test/memory/manual-clock.ts';
+import { aCrl, openssl as opensslIn, NO_OPENSSL as skip } from '../../../../test/openssl-crl.ts';
 import { createAuthority, issueCertificate } from '../../x509.ts';
 import { CertificateProblem } from './certificate-pair.ts';
 import { REREAD_PERIOD_MS } from './certificate-watcher.ts';
 import { readCrl } from './crl.ts';
 import { Revocations } from './revocations.ts';
 
-const skip = spawnSync('openssl', ['version']).status === 0 ? false : 'no openssl';
 const VALIDITY = { validFromMs: 0, validToMs: Date.UTC(2100, 0) };
 
 function aCompany(t: TestContext) {
@@ -23,14 +22,8 @@ function aCompany(t: TestContext) {
   t.after(() => rmSync(cwd, { recursive: true }));
   const write = (name: string, text: string) => writeFileSync(join(cwd, name), text);
   const authority = createAuthority(VALIDITY);
-  write('ca.pem', authority.cert + authority.key);
-  write('index', '');
-  write(
-    'ca.cnf',
-    '[ca]\ndefault_ca=own\n[own]\ndatabase=index\ncertificate=ca.pem\nprivate_key=ca.pem\ndefault_md=sha256\n',
-  );
-  const openssl = (words: string) =>
-    execFileSync('openssl', words.split(' '), { cwd, stdio: 'pipe' });
+  const revoke = aCrl(cwd, authority);
+  const openssl = (words: string) => opensslIn(cwd, words);
   const issue = (name: string) => {
     const { cert } = issueCertificate(authority, {
       ...VALIDITY,
@@ -40,11 +33,7 @@ function aCompany(t: TestContext) {
     write(`${name}.crt`, cert);
     return [new X509Certificate(cert)];
   };
-  const publish = (revoked?: string) => {
-    if (revoked) openssl(`ca -config ca.cnf -revoke ${revoked}.crt -crl_reason keyCompromise`);
-    openssl('ca -config ca.cnf -gencrl -crl_nextupdate 20991231000000Z -out ca.crl');
-  };
-  publish();
+  const publish = (name: string) => revoke(`${name}.crt`);
   return { issue, openssl, path: join(cwd, 'ca.crl'), publish };
 }
 
@@ -84,7 +73,10 @@ test('a list can be DER or several in PEM, and an outdated one is reported', { s
   deepEqual(read(der), read(pem));
   deepEqual(read(Buffer.from(`\ufeff${pem}`.replaceAll('\n', '\r\n'), 'utf16le')), read(pem));
   equal(read(Buffer.concat([pem, readFileSync(other.path)])).serials.size, 2);
-  throws(() => read(one.openssl('x509 -in ca.pem -outform der')), /not a complete revocation list/);
+  throws(
+    () => read(one.openssl('x509 -in signer.pem -outform der')),
+    /not a complete revocation list/,
+  );
   const clock = Object.assign(new ManualClock(), { wallMs: () => Date.UTC(2100, 0) });
   const late = new Revocations({
     crlPath: one.path,

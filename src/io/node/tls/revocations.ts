@@ -40,7 +40,7 @@ export class Revocations implements RevocationCheck {
     this.#rereads.start(REREAD_PERIOD_MS);
   }
 
-  /** What is wrong with the file. An outdated list stays in use, since refusing everybody would stop the cluster. */
+  /** Why the CRL file needs attention; null if it does not. An outdated list stays in use, since refusing everybody would stop the cluster. */
   get problem(): string | null {
     const { nextUpdateMs } = this.#crl;
     if (this.#refusedWhy !== null) return `The changed tls-crl is not in use: ${this.#refusedWhy}`;

@@ -93,7 +93,7 @@ interface QueueTail {
 
 /** A job in a proposal. */
 interface Placed extends OpenAppend {
-  /** What is proposed for it. That differs from its own job if the queue is not open here. */
+  /** The job to propose. It differs from the caller's job if the queue is not open here. */
   readonly job: AppendJob;
   readonly tail: QueueTail;
   readonly firstOffset: QueueOffset;
