@@ -175,7 +175,7 @@ export class MemoryGroup {
   get changes(): readonly AdminCall[] {
     const { adminCalls } = this.terminal.cluster;
     const isEarnest = ({ request, options }: AdminCall): boolean =>
-      this.answerQuestion(request, '') === null && !options.dryRun;
+      request.kind !== 'members' && this.answerQuestion(request, '') === null && !options.dryRun;
     return adminCalls.map(({ call }) => call).filter(isEarnest);
   }
 
@@ -184,6 +184,8 @@ export class MemoryGroup {
     const needsLeader = !call.stale && call.request.kind !== 'health';
     if (!this.hasLeader && needsLeader) return failure('no leader within 2 s');
     if (question !== null) return { kind: 'answer', response: question };
+    if (call.request.kind === 'members')
+      return { kind: 'answer', response: { kind: 'members', report: aMembersReport() } };
     const { plan = aPlan(), checks = [aCheck()], changes = [aChanged()] } = this.#script;
     if (call.options.dryRun) {
       return { kind: 'answer', response: { kind: 'planned', plan, checks } };

@@ -37,6 +37,7 @@ import {
   planText,
   ticketText,
 } from './plan-output.ts';
+import { sharedMachinesText } from './shared-machines.ts';
 
 export const POLL_INTERVAL_MS = 1_000;
 
@@ -51,8 +52,11 @@ export async function runChange(
   if (planned.kind === 'changed') return finished(invocation, planned, kind);
   const isRefused = planned.checks.some(({ verdict }) => verdict === 'failed');
   if (isRefused) return refused(invocation, planned);
-  if (flags.dryRun === true) return shown(invocation, planned, { ...kind, allow: options.allow });
-  await confirm(invocation, planned, flags, kind);
+  const isShown = flags.dryRun ? invocation.output !== 'json' : flags.yes !== true;
+  const machines = isShown ? await sharedMachinesText(invocation, change, planned.plan) : '';
+  if (flags.dryRun === true)
+    return shown(invocation, planned, { ...kind, allow: options.allow }, machines);
+  await confirm(invocation, planned, flags, kind, machines);
   // Bind the change to the plan that was shown.
   const bound = { ...options, dryRun: false, ifPlan: planned.plan.hash };
   const response = await ask(invocation, change, bound);
@@ -113,7 +117,12 @@ function changedOnly(response: AdminResponse): ChangedResponse {
 }
 
 /** Prints the plan of a dry run to stdout. */
-function shown(invocation: Invocation, planned: PlanOutcome, kind: ChangeKind): CliExit {
+function shown(
+  invocation: Invocation,
+  planned: PlanOutcome,
+  kind: ChangeKind,
+  machines: string,
+): CliExit {
   const { environment, output, paint, print } = invocation;
   const { columns } = environment.stdout;
   const { plan, checks } = planned;
@@ -124,7 +133,7 @@ function shown(invocation: Invocation, planned: PlanOutcome, kind: ChangeKind): 
     print(planJsonLine(planned));
     return exit;
   }
-  print(planText(plan, columns, paint) + checksText(checks, columns, paint));
+  print(planText(plan, columns, paint) + machines + checksText(checks, columns, paint));
   const flagOf = kind.hasNoRiskFlags ? (risk: Allowance) => `--allow ${risk}` : flagOfAllowance;
   const typed = [kind.typed ?? plan.action, ...(kind.allow ?? []).map(flagOf)].join(' ');
   const yes = kind.confirm === null ? '' : ' --yes';
@@ -181,11 +190,13 @@ async function confirm(
   { plan, checks }: PlanOutcome,
   { yes }: ChangeFlags,
   { confirm: word }: ChangeKind,
+  machines: string,
 ): Promise<void> {
   if (word === null || isDone(plan)) return;
   const { columns } = invocation.environment.stderr;
   const plain = (text: string): string => text;
-  const details = () => planText(plan, columns, plain) + checksText(checks, columns, plain);
+  const details = () =>
+    planText(plan, columns, plain) + machines + checksText(checks, columns, plain);
   await typedConfirmation(invocation, { what: plan.action, word, isAgreed: yes === true, details });
 }
 

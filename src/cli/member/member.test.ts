@@ -37,6 +37,14 @@ test('member list shows roles, quorum and what is amiss', async () => {
   match(text, /^ {2}n3 +voter .* away$/m);
 });
 
+test('a plan names the machine that two voters would share', async () => {
+  const group = new MemoryGroup();
+  equal(await group.run(...REPLACE, '--dry-run'), 0);
+  ok(!group.terminal.stdout.text.includes('machine'));
+  equal(await group.run(...REPLACE.with(-1, '10.0.0.2:14102'), '--dry-run'), 0);
+  match(group.terminal.stdout.text, /voters share a machine: the loss of 10.0.0.2 stops broker-a;/);
+});
+
 test('member list -o json has 64-bit numbers as text', async () => {
   const group = new MemoryGroup();
   group.answerQuestion = () => ({ kind: 'members', report: aMembersReport() });

@@ -228,6 +228,10 @@ async function scenario(owner: Owner): Promise<void> {
 
   await run(`ssh 10.0.0.4 'systemctl kill ${BROKERS}; rm -r /var/lib/mq-raft/*'`);
   await site.until(OPERATOR, 'mq-raft cluster apply cluster.yaml; [ $? = 8 ]');
+  await site.until(
+    OPERATOR,
+    "mq-raft cluster apply cluster.yaml | grep 'machine 10.0.0.4: no answer from n4, n4-b'",
+  );
   operator.edit();
   await operator.applyNext(1);
 

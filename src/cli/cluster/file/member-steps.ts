@@ -26,6 +26,8 @@ export interface Step {
   readonly remark?: string;
   /** The node for which the step writes a folder. */
   readonly adds?: FileNode;
+  /** It removes a dead node whose address a new one takes. */
+  readonly freesAddress?: true;
 }
 
 export interface Changes {
@@ -149,6 +151,7 @@ function displacementStep(group: string, members: readonly MemberReport[]): Step
     words: ['member', 'remove', ...members.map(({ nodeId }) => nodeId), ...flags],
     awaits: null,
     kind: 'removal',
+    freesAddress: true,
     remark: 'down; frees the address for the new node',
   };
 }

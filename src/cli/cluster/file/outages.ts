@@ -1,4 +1,5 @@
 /** The servers of a cluster file that belong to the cluster and are down. No step of `apply` can bring them back. */
+import { machineOf } from '../../../base/machine.ts';
 import { ARCHIVE_LAG_MS_MAX } from '../../../protocol/requests/archive.ts';
 import type { ClusterFile } from './cluster-file.ts';
 import type { Drift } from './drift.ts';
@@ -7,6 +8,8 @@ import type { Survey } from './survey.ts';
 export interface Outage {
   readonly role: 'voter' | 'standby' | 'nameServer' | 'archiver';
   readonly what: string;
+  /** Absent for the archiver. */
+  readonly server?: { readonly name: string; readonly machine: string };
 }
 
 export function outagesOf(
@@ -25,7 +28,8 @@ export function outagesOf(
       .filter(({ nodeId }) => !prunes || listed.some((node) => node.nodeId === nodeId))
       .map(({ nodeId, raftAddress, isStandby }): Outage => {
         const role = isStandby ? 'standby' : 'voter';
-        return { role, what: `${role} ${nodeId} of ${name} at ${raftAddress} does not answer` };
+        const what = `${role} ${nodeId} of ${name} at ${raftAddress} does not answer`;
+        return { role, what, server: { name: nodeId, machine: machineOf(raftAddress) } };
       });
   });
   const nameServers = seen.nameServers
@@ -35,6 +39,7 @@ export function outagesOf(
       ({ address }): Outage => ({
         role: 'nameServer',
         what: `name server ${address} does not answer`,
+        server: { name: 'the name server', machine: machineOf(address) },
       }),
     );
   const isSilent =

@@ -81,8 +81,16 @@ function matchText(
 function outageLines(outages: readonly Outage[]): readonly string[] {
   const hasNode = outages.some(({ role }) => role === 'voter' || role === 'standby');
   const todo =
-    'Start the broker. If its disk or machine is lost, give it a new node id in the file, and apply with --prune.';
-  return [...outages.map(({ what }) => `warning: ${what}`), ...(hasNode ? [todo] : [])];
+    'Start the broker. If its disk or machine is lost, use `mq-raft machine replace`, or give it a new node id in the file and apply with --prune.';
+  const lines = outages.map(({ server, what }) => {
+    const names = outages.flatMap((each) =>
+      each.server && each.server.machine === server?.machine ? each.server.name : [],
+    );
+    return names.length > 1
+      ? `machine ${server?.machine}: no answer from ${names.join(', ')}`
+      : what;
+  });
+  return [...[...new Set(lines)].map((line) => `warning: ${line}`), ...(hasNode ? [todo] : [])];
 }
 
 function noteLines({ warnings, stopLines }: Notes): readonly string[] {

@@ -106,9 +106,11 @@ export class StepRunner {
       this.#job.invocation.note(foundedText(this.#job.file, this.#founding));
       [this.#founding, folders.founding] = [NO_FOUNDING, NO_FOUNDING];
     }
-    const exit = await this.#announce(drift);
+    // A machine gets one install line, so all of its new nodes must be added in the same round.
+    const freeing = drift.steps.filter(({ freesAddress }) => freesAddress);
+    const exit = freeing.length === 0 ? await this.#announce(drift) : null;
     if (exit !== null || this.#setback !== null) return exit;
-    const step = drift.steps.find(
+    const step = (freeing.length === 0 ? drift.steps : freeing).find(
       (each) => each.awaits === null && !this.#begun.has(commandOf(each)),
     );
     if (step === undefined) return null;
