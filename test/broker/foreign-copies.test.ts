@@ -103,6 +103,27 @@ test('a member that goes on saving the offset after its last message brings no l
   equal((await member.take(TOPIC)).length, 1);
 });
 
+test('a pending reset moves past the copies with the offset, so that a member can take it up', async (t) => {
+  const scene = await open(t, 'pull');
+  const { awaitCheck, replica, send, serve, storeCopy } = scene;
+  await serve(
+    {
+      kind: 'resetOffset',
+      group: OTHER,
+      topic: TOPIC,
+      queueId: 0,
+      to: { kind: 'offset', offset: 1 },
+      dryRun: false,
+    },
+    'offsetReset',
+  );
+  await storeCopy(GROUP);
+  await send({});
+  await awaitCheck();
+  equal(replica.state.pulling.reset({ group: OTHER, topic: TOPIC, queueId: 0 }), 2);
+  equal(await CONSUMERS.pull(scene, OTHER), 1);
+});
+
 test('a pull consumer passes copies in the span that it reads, and does not thereby begin a later one', async (t) => {
   const { a, b, carryOut, create, run, send } = await aCluster(t);
   await create(1);

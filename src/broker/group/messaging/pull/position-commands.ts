@@ -236,10 +236,17 @@ function leaveOut(
   const { group, topic, queueId } = queue;
   const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
   if (consumerOffset !== from || nextOffset !== from) return NOTHING;
-  if (state.pulling.isPulled(queue))
-    return {
-      commands: [{ kind: 'offsetSave', ...queue, queueOffset: at, ...accountTime(sources) }],
-    };
+  if (state.pulling.isPulled(queue)) {
+    const saving = {
+      kind: 'offsetSave',
+      ...queue,
+      queueOffset: at,
+      ...accountTime(sources),
+    } as const;
+    // A member restarts at the group's offset, and would be sent back to the reset again and again.
+    const resets = resetOf(state, queue) === from ? [{ queueId, queueOffset: at }] : [];
+    return { commands: [saving, ...pendingReset(queue, resets)] };
+  }
   // Unlike a save, this changes nothing if a delivery is applied first.
   const queues = [{ queueId, nextOffset: at, passedCount: at - from, deliveries: [], waiting: [] }];
   const nobody = { clientId: '', attemptId: '', relay: '', autoRenew: false };
@@ -268,7 +275,8 @@ function save(sources: Sources, queue: GroupQueue, intent: Intent & { kind: 'sav
   const verdict = judge?.();
   queueOf(state, queue);
   // Ignores the save of a member that has not yet seen the reset, or that the topic was deleted and created again.
-  if (verdict?.kind === 'ignore' || (resetOf(state, queue) ?? at) !== at || intent.isLeftOut?.())
+  const resetTo = resetOf(state, queue);
+  if (verdict?.kind === 'ignore' || (resetTo === null ? intent.isLeftOut?.() : resetTo !== at))
     return { commands: [], overlaps: queue, verdict };
   if (state.group(group) === null) throw groupNotFound(group);
   const progress = state.inFlightOf(group, topic, queueId);
