@@ -1,15 +1,22 @@
 /** The queues that a conversion has left behind, after a failover or a restore, and for a later consumer group. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { READERS } from '../../src/broker/common/limits/pull.ts';
 import { GROUP, ids, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
 import { storedAt } from './moved-scene.ts';
 import { backUp, finishAll, rejoin, restore } from './restore-scene.ts';
 
 /** In the backup of broker-c, C0 is in flight, C1 is acknowledged and C2 waits. broker-a becomes the home. */
-async function convert(t: TestContext) {
+async function convert(t: TestContext, formerReader?: string) {
   const scene = await aCluster(t);
   const { a, c } = scene;
+  if (formerReader !== undefined) {
+    await scene.create(1, false);
+    await scene.consume(c, formerReader);
+    await scene.ask({ kind: 'topicDelete', topic: TOPIC }, a);
+    await scene.groups.clock.advanceSettling(2 * READERS.clockSkewMs);
+  }
   await scene.create(1, false);
   await a.send(...['A0', 'A1', 'A2', 'A3'].map((messageId) => ({ messageId })));
   await c.send({ messageId: 'C0' }, { messageId: 'C1' });
@@ -64,6 +71,13 @@ for (const isKnown of [false, true]) {
     equal(await carryOut(retire('broker-c')), null);
   });
 }
+
+test('a retirement leaves them behind for a consumer group that read a deleted topic of that name', async (t) => {
+  const { a, ask, c, carryOut, consume } = await convert(t, 'former');
+  await consume(a, 'former');
+  await ask({ kind: 'subscribe', group: 'former', topics: [TOPIC] }, c);
+  equal(await carryOut(retire('broker-c')), null);
+});
 
 test('they are stored again for a consumer group whose subscription the failover has lost', async (t) => {
   const scene = await aCluster(t);

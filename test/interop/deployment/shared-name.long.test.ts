@@ -51,8 +51,8 @@ async function scenario(owner: Owner, python: string): Promise<void> {
   await run(`ssh ${delivering} systemctl kill mq-raft-brokers.target && touch killed`);
   const { code, stdout } = await consumer.end(LONG_BODY_TIMEOUT_MS);
   equal(code, 0, stdout);
-  const { queues } = JSON.parse(await run('mq-raft group describe billing -o json'));
-  deepEqual(new Set(queues.map(({ lag }: { lag: number }) => lag)), new Set([0]));
+  const { queues } = JSON.parse(await run('mq-raft group describe billing -o json')).group;
+  deepEqual(new Set(queues.map(({ lag }: { lag: string }) => lag)), new Set(['0']));
 
   await run('mq-raft add n4-b --addr 10.0.0.8:14102 --broker-group broker-b --allow slowDisk');
   match(

@@ -54,15 +54,9 @@ export function topicsBroadcastTo(state: DerivedState, group: string): readonly 
  * Whether the consumer group began to read the topic when it was fixed already, and so is not owed what a conversion left
  * behind. The two times may come from different clocks.
  */
-export function beganAfterFixing(
-  state: DerivedState,
-  group: string,
-  topic: string,
-): 'yes' | 'maybe' | 'no' {
+export function beganAfterFixing(state: DerivedState, group: string, topic: string): boolean {
   const [, , fixedAtMs] = state.layout(topic)?.placement.topicId.split('.') ?? [];
   const sinceMs = state.rows(readers).get({ group, topic, clientId: '' })?.sinceMs;
-  if (fixedAtMs === undefined || sinceMs === undefined) return 'no';
-  const laterMs = sinceMs - Number(fixedAtMs);
-  if (Math.abs(laterMs) <= READERS.clockSkewMs) return 'maybe';
-  return laterMs > 0 ? 'yes' : 'no';
+  if (fixedAtMs === undefined || sinceMs === undefined) return false;
+  return sinceMs - Number(fixedAtMs) > READERS.clockSkewMs;
 }

@@ -49,9 +49,7 @@ export async function passLeftBehind(
 }
 
 export function earlyGroupsOf(state: DerivedState, topic: string): readonly string[] {
-  return groupsConsuming(state, topic).filter(
-    (group) => beganAfterFixing(state, group, topic) !== 'yes',
-  );
+  return groupsConsuming(state, topic).filter((group) => !beganAfterFixing(state, group, topic));
 }
 
 /** This log may have lost a subscription too, so the other broker groups are asked. */

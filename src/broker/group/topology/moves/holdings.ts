@@ -21,11 +21,7 @@ import { rejoinWaitText } from '../../core/leader/rejoin-wait.ts';
 import { firstStoredFrom } from '../../core/messages/queues.ts';
 import { unexportedCountOf } from '../../core/metadata/export-backlog.ts';
 import { describeQueues } from '../../core/metadata/group-description.ts';
-import {
-  beganAfterFixing,
-  groupsConsuming,
-  groupsReading,
-} from '../../core/metadata/group-topics.ts';
+import { groupsConsuming, groupsReading } from '../../core/metadata/group-topics.ts';
 import { progressOf } from '../../core/metadata/import-progress.ts';
 import { itemIdOf } from '../../core/metadata/item-ids.ts';
 import { hasOrderHere } from '../../core/metadata/order-election.ts';
@@ -249,9 +245,9 @@ async function consumerOf(
   config: GroupConfig,
 ): Promise<Consumer> {
   const [{ state }, { group }] = [context, config];
-  // In doubt, a rejoin has stored again what was left behind unfinished (rejoin/abandoned-queues.ts).
-  const isLate = !context.awaitsRejoin() && beganAfterFixing(state, group, topic) !== 'no';
-  const fixed = isLate ? state.layout(topic)?.queues : undefined;
+  // No consumer can reach what a conversion left behind. A rejoin stores it again if it is owed (rejoin/abandoned-queues.ts).
+  const layout = state.layout(topic);
+  const fixed = isFixed(layout) && !context.awaitsRejoin() ? layout.queues : undefined;
   const lags = describeQueues(state, config, topic).map(({ lag, queueId }) => {
     if (fixed === undefined) return lag;
     const { next } = state.queueRange(topic, queueId);
