@@ -191,9 +191,12 @@ export class Trial {
     for (;;) {
       const { sample } = await fleet.measure(1);
       const { inFlightCount, nowMs } = fleet;
-      const isServed = fleet.topics.every(
-        ({ unpolledMs }) => (unpolledMs ?? Infinity) < pollMs + invisibleMs,
+      const unserved = fleet.topics.find(
+        ({ unpolledMs }) => (unpolledMs ?? Infinity) >= pollMs + invisibleMs,
       );
+      const isServed = unserved === undefined;
+      const why = isServed ? '' : ` (${unserved.name}: ${fleet.lastError ?? 'no answer'})`;
+      this.#doing = `reading to the end${why}`;
       if (sample.deliveryCount > 0 || inFlightCount > 0) activeMs = nowMs;
       if (!isServed) servedSinceMs = Infinity;
       else servedSinceMs = Math.min(servedSinceMs, nowMs);
@@ -206,7 +209,7 @@ export class Trial {
       }
       if (nowMs - activeMs > patienceMs + silenceMs || nowMs - beginMs > DRAIN_MS_MAX)
         throw new GivenUp(
-          `the consumers could not read to the end; ${countText(fleet.total('owed'))} messages have not arrived`,
+          `the consumers could not read to the end; ${countText(fleet.total('owed'))} messages have not arrived${why}`,
         );
     }
     this.#isDrained = true;

@@ -10,7 +10,7 @@ import { NODE_IDS, skipPowerCut, startCuttableCluster } from '../helpers/cuttabl
 import { aWorkingDirectory } from '../helpers/dev-process.ts';
 import { type Owner, owning } from '../helpers/owner.ts';
 import { TestCluster, type TestClusterOptions, waitFor } from '../helpers/test-cluster.ts';
-import { commandsFor, resultOf, type Switches, startProve, together } from './scene.ts';
+import { commandsFor, RATE, resultOf, type Switches, startProve, together } from './scene.ts';
 
 const BIN_FOLDER = fileURLToPath(new URL('../../../src/bin/', import.meta.url));
 const CANARY_BROKER = new URL('../../jepsen-like/canary-broker.js', import.meta.url).href;
@@ -28,7 +28,7 @@ async function prove(owner: Owner, cluster: TestCluster, fault: string, switches
   const cwd = aWorkingDirectory(owner);
   const restore = async (node: string) => cluster.isRunning(node) || cluster.startNode(node);
   const commands = await commandsFor(owner, cwd, { ...switches, restore });
-  const args = ['--namesrv', cluster.nameServer, '--rate', '150', '--faults', fault];
+  const args = ['--namesrv', cluster.nameServer, '--rate', RATE, '--faults', fault];
   return resultOf(startProve(owner, cwd, [...commands, ...args, '--patience', '30s']));
 }
 

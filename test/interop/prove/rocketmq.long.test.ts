@@ -22,8 +22,10 @@ import {
   startServer,
 } from '../helpers/rocketmq-process.ts';
 import { waitFor } from '../helpers/test-cluster.ts';
-import { commandsFor, resultOf, startProve, together } from './scene.ts';
+import { commandsFor, RATE, resultOf, startProve, together } from './scene.ts';
 
+/** A cold start, the restart of three JVMs, and the longest that `prove` reads on: its patience and 45 s of silence. */
+const RUN_TIMEOUT_MS = 300_000;
 const VERSION = '5.5.0';
 const TYPES = { plain: 'NORMAL', ordered: 'FIFO', delayed: 'DELAY', transactional: 'TRANSACTION' };
 
@@ -107,11 +109,11 @@ test(`RocketMQ ${VERSION} gets a verdict on a power cut of all brokers`, { skip 
     };
     const cwd = aWorkingDirectory(owner);
     const commands = await commandsFor(owner, cwd, switches, NODE_IDS);
-    const args = ['--server', address, '--topics', 'prove', '--rate', '150', '--patience', '60s'];
+    const args = ['--server', address, '--topics', 'prove', '--rate', RATE, '--patience', '60s'];
     const prove = startProve(owner, cwd, [...commands, ...args, '--faults', 'power-cut-all']);
     owner.after(async () => t.diagnostic(prove.stderr + prove.stdout));
-    const { json, said } = await resultOf(prove);
+    const { json, said } = await resultOf(prove, RUN_TIMEOUT_MS);
     ok(json.verdict !== 'inconclusive', said);
     deepEqual(json.faults[0]?.targets, [...NODE_IDS]);
-  }, LONG_BODY_TIMEOUT_MS),
+  }, 2 * LONG_BODY_TIMEOUT_MS),
 );

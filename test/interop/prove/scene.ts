@@ -8,6 +8,8 @@ import { CommandProcess } from '../helpers/dev-process.ts';
 import type { Owner } from '../helpers/owner.ts';
 
 const RUN_TIMEOUT_MS = 200_000;
+/** Sends a second. RocketMQ's consumers fall behind at a higher rate, on two cores that its five JVMs share. */
+export const RATE = '100';
 const FETCH = 'fetch(process.argv[1]).then((answer) => process.exit(answer.ok ? 0 : 1))';
 
 export interface ProveJson {
@@ -26,8 +28,8 @@ export function startProve(owner: Owner, cwd: string, args: readonly string[]): 
 }
 
 /** `said` is for the messages of assertions. */
-export async function resultOf(command: CommandProcess) {
-  const { code, stderr, stdout } = await command.end(RUN_TIMEOUT_MS);
+export async function resultOf(command: CommandProcess, timeoutMs = RUN_TIMEOUT_MS) {
+  const { code, stderr, stdout } = await command.end(timeoutMs);
   if (stdout === '') throw new Error(`prove ended with ${code} and no result: ${stderr}`);
   return { code, said: stderr + stdout, json: JSON.parse(stdout) as ProveJson };
 }
