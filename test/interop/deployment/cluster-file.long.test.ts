@@ -227,10 +227,9 @@ async function scenario(owner: Owner): Promise<void> {
   await operator.applyNext(1);
 
   await run(`ssh 10.0.0.4 'systemctl kill ${BROKERS}; rm -r /var/lib/mq-raft/*'`);
-  await site.until(OPERATOR, 'mq-raft cluster apply cluster.yaml; [ $? = 8 ]');
   await site.until(
     OPERATOR,
-    "mq-raft cluster apply cluster.yaml | grep 'machine 10.0.0.4: no answer from n4, n4-b'",
+    "{ mq-raft cluster apply cluster.yaml; [ $? = 8 ]; } | grep 'machine 10.0.0.4: no answer from n4, n4-b'",
   );
   operator.edit();
   await operator.applyNext(1);
