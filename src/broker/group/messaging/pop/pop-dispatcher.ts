@@ -38,7 +38,6 @@ import type { LostAnswers } from './lost-answers.ts';
 import type { Closed, OrderGate } from './order-gate.ts';
 import { acceptedOf, type PlannedMessage, type PlannedPoll, queuesOf } from './planned-poll.ts';
 import { invisibleMsOf, type Poll, readerOf } from './poll.ts';
-import { withPoll } from './poll-order.ts';
 import { mayDeliver, type QueueSurvey, surveyQueues } from './queue-survey.ts';
 import { wasRewound } from './rewound-plans.ts';
 import { type StoppedPoll, StoppedPolls } from './stopped-polls.ts';
@@ -52,8 +51,6 @@ export interface PopDispatcherOptions {
   readonly topic: string;
   /** Names the consumer group and the topic. */
   readonly lane: string;
-  /** Names this node as the relay of a poll. */
-  readonly bootId: string;
   readonly deadLetterMover: DeadLetterMover;
   readonly lostAnswers: LostAnswers;
   readonly orderGate: OrderGate;
@@ -79,8 +76,7 @@ export class PopDispatcher {
   readonly #options: PopDispatcherOptions;
   readonly #scan: RecordScan;
   readonly #stopped: StoppedPolls;
-  /** In the order in which they are served. */
-  #polls = new Set<Poll>();
+  readonly #polls = new Set<Poll>();
   /** The latest poll of each attempt. A client that repeats an attempt has abandoned its earlier polls. */
   readonly #latestByName = new Map<string, Poll>();
   #running = false;
@@ -99,7 +95,7 @@ export class PopDispatcher {
   }
 
   add(poll: Poll): void {
-    this.#polls = withPoll(this.#polls, poll, this.#options.bootId);
+    this.#polls.add(poll);
     if (poll.request.attemptId !== '') this.#latestByName.set(poll.name, poll);
     this.wake();
   }

@@ -62,7 +62,6 @@ export class ReceiveMessage {
   readonly #lostAnswers: LostAnswers;
   readonly #orderGate: OrderGate;
   readonly #issuerSuffix: string;
-  readonly #bootId: string;
   readonly #matchers = new Matchers();
   readonly #waiting = new WaitingRoom(LEADER_SHARES.polls);
   #deliveryCount = 0;
@@ -76,7 +75,6 @@ export class ReceiveMessage {
     this.trials = new Trials(context, this.suspects);
     this.#lostAnswers = new LostAnswers(context);
     this.#orderGate = new OrderGate(context);
-    this.#bootId = context.replica.status().bootId;
     this.#issuerSuffix = issuerSuffixOf(context.groupId);
     // A consumer group may have been resumed.
     context.state.watch((changes) => {
@@ -241,7 +239,6 @@ export class ReceiveMessage {
       group,
       topic,
       lane: `${group} ${topic}`,
-      bootId: this.#bootId,
       suspects: this.suspects,
       trials: this.trials,
       lostAnswers: this.#lostAnswers,
