@@ -34,7 +34,7 @@ const command = new Command('npm run bench --')
     'the length of a round (default: 2, or 4 with --scaling)',
     positive,
   )
-  .option('--warm-up-rounds <count>', 'rounds before the first measured one', count, 12)
+  .option('--warm-up <count>', 'messages for each system before it is measured', count, 200_000)
   .option('--rate <count>', 'messages a second in the stage latency', count, 1_000)
   .addOption(
     new Option(
@@ -52,7 +52,7 @@ const options = command.opts<{
   scaling?: true | ScalingWork[];
   rounds?: number;
   seconds?: number;
-  warmUpRounds: number;
+  warmUp: number;
   rate: number;
 }>();
 if (options.write && [options.only, options.stages, options.scaling].some(Array.isArray))
@@ -65,7 +65,7 @@ const defaults =
 const rounds = {
   roundCount: options.rounds ?? defaults.rounds,
   seconds: options.seconds ?? defaults.seconds,
-  warmUpCount: options.warmUpRounds,
+  warmUpCount: options.warmUp,
 };
 if (options.scaling === undefined) await compare({ ...rounds, pacedPerSecond: options.rate });
 else await scale({ ...rounds, works: options.scaling === true ? SCALING_WORKS : options.scaling });

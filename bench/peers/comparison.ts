@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { alternate } from '../alternate.ts';
+import { alternate, warmUp } from '../alternate.ts';
 import { cpuSecondsOf } from '../process-stats.ts';
 import { progress } from '../progress.ts';
 import { type JavaLoad, RECEIVED_EXCESS_MAX, type Round } from './java-load.ts';
@@ -15,12 +15,13 @@ export type Stage = (typeof STAGES)[number];
 const BACKLOG_PER_ROUND_SECOND = 10_000;
 /** About what the gRPC client receives on two slow cores, and less than it sends there. */
 const RECEIVED_PER_SECOND = 2_500;
+const PACED_WARM_UP_SECONDS = 16;
 const IDLE_ROUND_COUNT = 8;
 
 export interface Plan {
   readonly roundCount: number;
   readonly seconds: number;
-  /** Of the first stage. Later ones share much of its code, and take a half or a quarter. */
+  /** Messages for each system in the first stage. Later stages share much of its code, and take a part. */
   readonly warmUpCount: number;
   readonly pacedPerSecond: number;
 }
@@ -60,9 +61,9 @@ export class Comparison {
   }
 
   async latency(): Promise<void> {
-    const { seconds, warmUpCount, pacedPerSecond } = this.#plan;
+    const { seconds, pacedPerSecond } = this.#plan;
     const turns = turnsOf(this.#systems, 'paced', (load) => load.pace(pacedPerSecond, seconds));
-    await this.#measure(turns, warmUpCount / 2);
+    await this.#measure(turns, PACED_WARM_UP_SECONDS * pacedPerSecond);
   }
 
   /** All systems at once. */
@@ -85,14 +86,12 @@ export class Comparison {
       await load.fillBacklog(Math.ceil(seconds * BACKLOG_PER_ROUND_SECOND));
     const count = Math.ceil(seconds * RECEIVED_PER_SECOND);
     for (const { load } of receivers)
-      await load.ensureSent(
-        (Math.ceil(warmUpCount / 2) + roundCount + 1) * (count + RECEIVED_EXCESS_MAX),
-      );
+      await load.ensureSent(warmUpCount / 4 + (roundCount + 2) * (count + RECEIVED_EXCESS_MAX));
     const turns = [
       ...turnsOf(receivers, 'backlog', (load) => load.receive(count)),
       ...turnsOf(readers, 'backlog', (load) => load.readBacklog(seconds / 2)),
     ];
-    await this.#measure(turns, warmUpCount / 2);
+    await this.#measure(turns, warmUpCount / 4);
   }
 
   /**
@@ -108,14 +107,17 @@ export class Comparison {
         ...turnsOf([system], 'narrow', (load) => load.send('plain', seconds)),
         ...turnsOf([system], 'wide', (load) => load.send('wide', seconds)),
       ];
-      await this.#measure(turns, this.#plan.warmUpCount / 4);
+      await this.#measure(turns, this.#plan.warmUpCount / 16);
       await system.load.endProcess();
     }
   }
 
-  /** Java's compilers start again when a round ends for the first time, so the warm-up consists of rounds too. */
   async #measure(turns: readonly Turn[], warmUpCount: number): Promise<void> {
-    await alternate(turns, Math.ceil(warmUpCount), (turn) => take(turn, 'warm-up'));
+    await warmUp(
+      turns,
+      () => warmUpCount,
+      (turn) => take(turn, 'warm-up'),
+    );
     const rounds = await alternate(turns, this.#plan.roundCount, (turn) => take(turn, 'round'));
     for (const [at, { system, work }] of turns.entries())
       this.#resultsOf(system).rounds[work] = rounds[at]!;

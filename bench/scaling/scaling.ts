@@ -3,7 +3,7 @@
  * A CPU quota stands for that core. Both clusters warm up without quotas, and then take turns.
  */
 import type { Owner } from '../../test/interop/helpers/owner.ts';
-import { alternate } from '../alternate.ts';
+import { alternate, warmUp } from '../alternate.ts';
 import { captionOf, cellOf, type Section, tableOf } from '../markdown.ts';
 import { medianBy } from '../median.ts';
 import {
@@ -23,8 +23,9 @@ const BROKER_CORES = 0.1;
 /** For each broker group and each second of a round: about what it delivers under the quota. */
 const RECEIVED_PER_SECOND = 300;
 const BACKLOG_PER_SECOND = 1_000;
-/** Without quotas both clusters carry about as much, so the larger one warms up for longer. */
-const WARM_UP_SECONDS_PER_GROUP = 1;
+/** The client does most of its warming up with any cluster. This is the part of the count that each broker group needs. */
+const GROUP_WARM_UP_SHARE = 0.25;
+const RECEIVING_WARM_UP_SHARE = 0.5;
 
 export interface ScalingPlan {
   readonly works: readonly ScalingWork[];
@@ -78,12 +79,13 @@ const WORKS = {
   'grpc-consume': {
     title: 'A backlog, received and acknowledged by gRPC',
     client: 'GrpcClient',
-    warmUpShare: 1,
+    warmUpShare: RECEIVING_WARM_UP_SHARE,
     prepare: (target, plan) => {
       const perRound =
         receivedCountOf(target, plan) + target.cluster.groupCount * RECEIVED_EXCESS_MAX;
       // Two rounds more, because the broker groups do not deliver equal shares.
-      return target.load.ensureSent((plan.warmUpCount + 1 + plan.roundCount + 2) * perRound);
+      const warmUpCount = warmUpCountOf(RECEIVING_WARM_UP_SHARE, target, plan);
+      return target.load.ensureSent(warmUpCount + (2 + plan.roundCount + 2) * perRound);
     },
     run: (target, _, plan) => target.load.receive(receivedCountOf(target, plan)),
   },
@@ -108,8 +110,10 @@ export async function measureScaling(owner: Owner, plan: ScalingPlan): Promise<S
     targetsByClient.set(work.client, targets);
     progress(`warming up ${name}`);
     for (const target of targets) await work.prepare?.(target, plan);
-    await alternate(targets, Math.ceil(plan.warmUpCount * work.warmUpShare), (target) =>
-      work.run(target, target.cluster.groupCount * WARM_UP_SECONDS_PER_GROUP, plan),
+    await warmUp(
+      targets,
+      (target) => warmUpCountOf(work.warmUpShare, target, plan),
+      (target) => work.run(target, plan.seconds, plan),
     );
     for (const pid of clusters.flatMap(({ brokerPids }) => [...brokerPids.values()]))
       quotas.limit(pid);
@@ -129,6 +133,10 @@ export async function measureScaling(owner: Owner, plan: ScalingPlan): Promise<S
     table: tableOf(rows),
     caption: captionOf(`medians of ${plan.roundCount} rounds`, refusedCount),
   };
+}
+
+function warmUpCountOf(share: number, { cluster }: Target, plan: ScalingPlan): number {
+  return plan.warmUpCount * share * GROUP_WARM_UP_SHARE * cluster.groupCount;
 }
 
 async function connect(
