@@ -31,7 +31,7 @@ const command = new Command('npm run bench --')
   .option('--rounds <count>', 'measured rounds (default: 5, or 3 with --scaling)', count)
   .option(
     '--seconds <seconds>',
-    'the length of a round (default: 2, or 4 with --scaling)',
+    'the length of a round (default: 2, or 8 with --scaling)',
     positive,
   )
   .option('--warm-up <count>', 'messages for each system before it is measured', count, 200_000)
@@ -59,9 +59,9 @@ if (options.write && [options.only, options.stages, options.scaling].some(Array.
   command.error('error: --write needs a whole run, without a list of systems, stages or works');
 
 progress(`load average ${loadavg()[0]?.toFixed(2)}`);
-// Under a quota, the sends in flight at the end of a round take about a second.
+// Under a quota, one garbage collection can take a second.
 const defaults =
-  options.scaling === undefined ? { rounds: 5, seconds: 2 } : { rounds: 3, seconds: 4 };
+  options.scaling === undefined ? { rounds: 5, seconds: 2 } : { rounds: 3, seconds: 8 };
 const rounds = {
   roundCount: options.rounds ?? defaults.rounds,
   seconds: options.seconds ?? defaults.seconds,

@@ -36,8 +36,10 @@ export interface Servers {
   /** The processes whose CPU time counts. */
   readonly pids: readonly number[];
   readonly leaderPid?: () => Promise<number>;
-  /** Multiplies the sends in flight and the pollers. Default: 1. */
+  /** Multiplies the pollers. Default: 1. */
   readonly groupCount?: number;
+  /** Sends. Default: IN_FLIGHT. */
+  readonly inFlight?: number;
   /** Absent if the client creates its topics. */
   readonly createTopics?: (topics: readonly string[]) => Promise<void>;
 }
@@ -94,7 +96,14 @@ export async function startJavaClient(
       if (line.value.startsWith('{')) return JSON.parse(line.value);
     }
   };
-  return async ({ address, pids, leaderPid, groupCount = 1, createTopics }) => {
+  return async ({
+    address,
+    pids,
+    leaderPid,
+    groupCount = 1,
+    inFlight = IN_FLIGHT,
+    createTopics,
+  }) => {
     const { cluster } = await ask<{ cluster: number }>('open', address);
     const cpuSeconds = () => pids.reduce((sum, pid) => sum + cpuSecondsOf(pid), 0);
     const round = async (command: string, ...words: readonly (string | number)[]) => {
@@ -110,7 +119,7 @@ export async function startJavaClient(
     };
     let sentCount = 0;
     const send: JavaLoad['send'] = async (shape, seconds) => {
-      const result = await round('send', shape, groupCount * IN_FLIGHT, seconds);
+      const result = await round('send', shape, inFlight, seconds);
       if (shape !== 'wide' && shape !== 'fifo') sentCount += result.messages;
       return result;
     };

@@ -16,6 +16,9 @@ const TOPICS = [
   ['bench-fifo', '--type', 'fifo,normal'],
 ];
 
+/** All of a cluster's sends can pile up at its slowest broker group, and the classic client gives up after 3 s. */
+const IN_FLIGHT_PER_GROUP = 128;
+
 export interface ScaledCluster {
   readonly groupCount: number;
   /** By node id. */
@@ -44,6 +47,7 @@ export async function startScaledCluster(owner: Owner, groupCount: number): Prom
       address: serversOf(groups[0], client).address,
       pids: [...brokerPids.values()],
       groupCount,
+      inFlight: groupCount * IN_FLIGHT_PER_GROUP,
     }),
   };
 }

@@ -20,11 +20,14 @@ import { CpuQuotas } from './cpu-quotas.ts';
 
 const GROUP_COUNTS = [1, 4];
 const BROKER_CORES = 0.1;
+/** Under the quota, a broker takes seconds for the compiling and checksums that its warm-up has left. */
+const SETTLING_ROUND_COUNT = 2;
 /** For each broker group and each second of a round: about what it delivers under the quota. */
 const RECEIVED_PER_SECOND = 300;
 const BACKLOG_PER_SECOND = 1_000;
 /** The client does most of its warming up with any cluster. This is the part of the count that each broker group needs. */
 const GROUP_WARM_UP_SHARE = 0.25;
+const WARM_UP_ROUND_SECONDS = 4;
 const RECEIVING_WARM_UP_SHARE = 0.5;
 
 export interface ScalingPlan {
@@ -83,9 +86,11 @@ const WORKS = {
     prepare: (target, plan) => {
       const perRound =
         receivedCountOf(target, plan) + target.cluster.groupCount * RECEIVED_EXCESS_MAX;
-      // Two rounds more, because the broker groups do not deliver equal shares.
+      // Three rounds more, because the warm-up ends with a whole one, and the broker groups do not deliver equal shares.
       const warmUpCount = warmUpCountOf(RECEIVING_WARM_UP_SHARE, target, plan);
-      return target.load.ensureSent(warmUpCount + (2 + plan.roundCount + 2) * perRound);
+      return target.load.ensureSent(
+        warmUpCount + (SETTLING_ROUND_COUNT + plan.roundCount + 3) * perRound,
+      );
     },
     run: (target, _, plan) => target.load.receive(receivedCountOf(target, plan)),
   },
@@ -113,13 +118,13 @@ export async function measureScaling(owner: Owner, plan: ScalingPlan): Promise<S
     await warmUp(
       targets,
       (target) => warmUpCountOf(work.warmUpShare, target, plan),
-      (target) => work.run(target, plan.seconds, plan),
+      (target) => work.run(target, WARM_UP_ROUND_SECONDS, plan),
     );
     for (const pid of clusters.flatMap(({ brokerPids }) => [...brokerPids.values()]))
       quotas.limit(pid);
     const take = (target: Target) =>
       watched(name, target, () => work.run(target, plan.seconds, plan));
-    await alternate(targets, 1, take);
+    await alternate(targets, SETTLING_ROUND_COUNT, take);
     const [one = [], four = []] = await alternate(targets, plan.roundCount, take);
     quotas.release();
     refusedCount += [...one, ...four].reduce((sum, { refused }) => sum + refused, 0);
