@@ -40,7 +40,10 @@ async function open(t: TestContext) {
       brokerGroups: cluster,
       mayRun: async (name) => running.has(name),
     });
-    return Object.assign(group, { run: () => reconciler.run() });
+    return Object.assign(group, {
+      run: () => reconciler.run(),
+      delayMs: () => reconciler.delayMs(),
+    });
   };
   const leaders = [
     leaderOf(a, { n1: 'a', n2: 'b' }),
@@ -99,6 +102,15 @@ test('a certificate that a member of any broker group has, even a silent one, is
   await rejects(revoke('b'), /broker-c\/n1 uses/);
   await Promise.all([revoke('0'), revoke('1'), revoke('0')]);
   deepEqual(await after(0), '01');
+});
+
+test('a new member is asked often, until its certificate is recorded', async (t) => {
+  const { after, leaders } = await open(t);
+  const { delayMs, members } = leaders[0];
+  members['n3'] = 'f';
+  deepEqual(delayMs(), CERTIFICATES.newcomerPollMs);
+  await after(0);
+  deepEqual(delayMs(), CERTIFICATES.pollMs);
 });
 
 test('a replacement that has not started yet may get the certificate of the old node', async (t) => {

@@ -177,7 +177,10 @@ async function retireThird(operator: Operator): Promise<void> {
 /** The retired broker group, the replaced machine and the replaced disk. */
 async function assertRevoked({ run, site }: Operator): Promise<void> {
   const gone = ['a/n3', 'a/n4', 'b/n3-b', 'b/n4-b', 'c/n1-c', 'c/n2-c', 'c/n3-c'];
-  await site.until(OPERATOR, `[ $(mq-raft cert list | grep -c '^revoked') -ge ${gone.length} ]`);
+  await site.until(
+    OPERATOR,
+    `[ $(mq-raft cert list | tee listed | grep -c '^revoked') -ge ${gone.length} ] || ! cat listed`,
+  );
   const { revoked } = JSON.parse(await run('mq-raft cert list -o json'));
   deepEqual(
     revoked.map(({ name }: { name: string }) => name).sort(),
@@ -240,8 +243,8 @@ async function scenario(owner: Owner): Promise<void> {
   operator.edit();
   await operator.applyNext(4);
   await assertChecksNameServers(operator);
-  await assertRevoked(operator);
   await rotateKey(operator);
+  await assertRevoked(operator);
   await operator.next(async (line) => {
     const output = await run(`${line} --allow slowDisk`);
     if (line.includes('west'))

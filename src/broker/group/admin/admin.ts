@@ -333,5 +333,9 @@ function keepCertificates(options: AdminOptions, observer: GroupObserver, log: A
   const { replica, clock, brokerGroups, mayRun, security } = options;
   if (!brokerGroups || !mayRun || security?.().isNodeCertificate !== true) return null;
   const task = new CertificateReconciler({ replica, clock, observer, log, brokerGroups, mayRun });
-  return new LeaderTimer(replica, clock, task);
+  const timer = new LeaderTimer(replica, clock, task);
+  replica.onApplied(({ type }) => {
+    if (type === 'config') timer.hurry();
+  });
+  return timer;
 }

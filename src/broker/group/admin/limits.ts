@@ -80,6 +80,8 @@ export const LOCATION_POLL_MS = 1_000;
 export const CERTIFICATES = {
   /** As often as nodes read their files. */
   pollMs: 10_000,
+  /** While a member is not recorded. If it left before that, its certificate would stay valid. */
+  newcomerPollMs: 1_000,
   /** A node that has left passes requests on until its clients have renewed their routes. */
   graceMs: 30_000,
   callMs: 5_000,

@@ -44,7 +44,8 @@ export class CertificateReconciler implements RepeatedTask {
   }
 
   delayMs(): number {
-    return CERTIFICATES.pollMs;
+    const isOn = this.#options.replica.state.featureLevel >= LEVEL_OF.revocation;
+    return isOn && !this.#hasAllMembers() ? CERTIFICATES.newcomerPollMs : CERTIFICATES.pollMs;
   }
 
   async run(): Promise<void> {
@@ -63,12 +64,21 @@ export class CertificateReconciler implements RepeatedTask {
     }
     this.#goneAtMs = goneAtMs;
     // A node that is not recorded yet may have the same certificate, as after a replacement in place.
-    const { groupId, membership } = replica.status();
-    const own = recorded.filter(({ brokerGroup }) => brokerGroup === groupId);
     const isComplete =
-      membership.membership.members.every(({ nodeId }) => own.some((at) => at.nodeId === nodeId)) &&
+      this.#hasAllMembers() &&
       brokerGroups.groups.every((name) => recorded.some((at) => at.brokerGroup === name));
     if (isComplete) for (const [each, fate] of due) await this.#release(each, fate);
+  }
+
+  #hasAllMembers(): boolean {
+    const { replica } = this.#options;
+    const { groupId, membership } = replica.status();
+    const own = memberCertificates(replica.state.tables).filter(
+      ({ brokerGroup }) => brokerGroup === groupId,
+    );
+    return membership.membership.members.every(({ nodeId }) =>
+      own.some((at) => at.nodeId === nodeId),
+    );
   }
 
   async #recordMembers(): Promise<void> {

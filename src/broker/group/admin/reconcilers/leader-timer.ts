@@ -34,6 +34,11 @@ export class LeaderTimer {
     if (this.#runs.isIdle) this.#runs.start(this.#delayMs());
   }
 
+  /** Brings the next run forward, if the task now wants a shorter delay. */
+  hurry(): void {
+    this.#runs.wake(this.#delayMs() ?? Number.POSITIVE_INFINITY);
+  }
+
   close(): void {
     this.#runs.stop();
   }
