@@ -195,8 +195,9 @@ export class Trial {
         ({ unpolledMs }) => (unpolledMs ?? Infinity) >= pollMs + invisibleMs,
       );
       const isServed = unserved === undefined;
-      const why = isServed ? '' : ` (${unserved.name}: ${fleet.lastError ?? 'no answer'})`;
-      this.#doing = `reading to the end${why}`;
+      this.#doing = isServed
+        ? 'reading to the end'
+        : `waiting for answers to polls of ${unserved.name}`;
       if (sample.deliveryCount > 0 || inFlightCount > 0) activeMs = nowMs;
       if (!isServed) servedSinceMs = Infinity;
       else servedSinceMs = Math.min(servedSinceMs, nowMs);
@@ -209,7 +210,7 @@ export class Trial {
       }
       if (nowMs - activeMs > patienceMs + silenceMs || nowMs - beginMs > DRAIN_MS_MAX)
         throw new GivenUp(
-          `the consumers could not read to the end; ${countText(fleet.total('owed'))} messages have not arrived${why}`,
+          `the consumers could not read to the end; ${countText(fleet.total('owed'))} messages have not arrived. Last error: ${fleet.lastError ?? 'none'}`,
         );
     }
     this.#isDrained = true;

@@ -19,6 +19,8 @@ import { TransactionAnswers } from '../messaging/transaction-answers.ts';
 
 /** Time for the answer to an empty poll to arrive. */
 const POLL_SLACK_MS = 2_000;
+/** RocketMQ's proxy forgets the settings of a consumer that has sent no heartbeat for two minutes. */
+const HEARTBEAT_PERIOD_MS = 10_000;
 const OK: Status = { code: 20_000, message: 'OK' };
 const NO_MESSAGE = 40_401;
 const SIMPLE_CONSUMER = 3;
@@ -86,13 +88,20 @@ interface Entries extends Answer {
   readonly entries: readonly { readonly status: Status | null; readonly transactionId?: string }[];
 }
 
+interface Session {
+  readonly channel: NodeChannel;
+  readonly ready: Promise<void>;
+  /** Monotonic. */
+  heardAtMs: number;
+}
+
 type Options = LoadTarget & RoutesOptions & { readonly newId: () => string };
 
 export class GrpcLoadClient implements LoadClient {
   readonly #options: Options;
   readonly #routes: Routes;
   /** By address and consumer group. */
-  readonly #sessions = new Map<string, { channel: NodeChannel; ready: Promise<void> }>();
+  readonly #sessions = new Map<string, Session>();
 
   readonly #answers: TransactionAnswers;
 
@@ -200,13 +209,13 @@ export class GrpcLoadClient implements LoadClient {
 
   /** RocketMQ serves only a consumer that has stated its settings, and a client id stands for one consumer group. */
   async #session(address: string, poll: Poll, limits: CallLimits): Promise<NodeChannel> {
-    const key = `${address} ${poll.group}`;
+    const [key, nowMs] = [`${address} ${poll.group}`, this.#options.clock.monotonicMs()];
     let session = this.#sessions.get(key);
     if (session === undefined) {
       const clientId = `${this.#options.clientId}@${poll.group}`;
       const channel = new NodeChannel(address, { ...this.#options, clientId });
       const stream = channel.converse<object, object>();
-      session = { channel, ready: this.#introduce(stream, poll, limits) };
+      session = { channel, ready: this.#introduce(stream, poll, limits), heardAtMs: nowMs };
       this.#sessions.set(key, session);
       stream.once('status', () => {
         this.#sessions.delete(key);
@@ -214,6 +223,11 @@ export class GrpcLoadClient implements LoadClient {
       });
     }
     await session.ready;
+    if (nowMs - session.heardAtMs >= HEARTBEAT_PERIOD_MS) {
+      const heartbeat = { group: { name: poll.group }, clientType: SIMPLE_CONSUMER };
+      await session.channel.call('heartbeat', heartbeat, limits);
+      session.heardAtMs = nowMs;
+    }
     return session.channel;
   }
 

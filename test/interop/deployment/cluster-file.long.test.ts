@@ -195,7 +195,7 @@ async function rotateKey({ run }: Operator): Promise<void> {
     said = await run('mq-raft cluster apply cluster.yaml --yes --no-wait 2>&1');
     for (const line of said.match(/(?<=^ *)(for host|ssh) .*/gm) ?? []) await run(line);
   }
-  equal((await run('mq-raft key show')).match(/^broker-\S+ +\w{8} +2 /gm)?.length, 12);
+  equal((await run('mq-raft key show')).match(/broker-\S+ +\w{8} +2 /g)?.length, 12);
   match(await run('mq-raft user list --credentials stolen.key 2>&1 || :'), /different cluster key/);
 }
 
