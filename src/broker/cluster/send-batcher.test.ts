@@ -12,6 +12,7 @@ import { topicClosed } from '../../protocol/stored-elsewhere.ts';
 import type { SendDraftsRequest } from '../common/broker-api.ts';
 import { NEVER } from '../common/call-scope.ts';
 import { draftsOf, plainIdIn } from '../common/drafts.ts';
+import { MOVED_SENDS } from '../common/limits/produce.ts';
 import { SendBatcher } from './send-batcher.ts';
 import type { AskGroup } from './send-call.ts';
 
@@ -80,4 +81,58 @@ test('sends keep their order when their broker group has closed the topic, and t
     deepEqual(stored, sent);
   });
   await fc.assert(property);
+});
+
+function ownedElsewhere() {
+  const clock = new ManualClock();
+  const calls: { ids: readonly string[]; answer: () => void }[] = [];
+  const queue = { spans: [], own: [], open: null, epoch: 0, owner: 'owner' };
+  const placement = { fixedCount: 4, topicId: 't', closed: [] };
+  const batcher = new SendBatcher({
+    groupId: 'entry',
+    clock,
+    soon: queueMicrotask,
+    layout: () => ({ placement, queues: [queue, queue, queue, queue] }),
+    hasOrderHomes: () => true,
+    storesHere: () => true,
+    locate: async () => 'entry',
+    featureLevel: () => LEVEL_OF.shortSends,
+    ask: async (_, request) => {
+      const ids = idsIn(request);
+      await new Promise<void>((answer) => calls.push({ ids, answer }));
+      const outcomes = ids.map(() => ({ receipts: [RECEIPT], message: '', number: 0 }));
+      return { kind: 'draftsSent', receipts: NO_RECEIPTS, outcomes };
+    },
+    onRefusal: () => {},
+  });
+  const send = (number: number, queueId: number, topic = TOPIC) => {
+    const messages = [outgoing({ messageId: `<${number}>`, topic })];
+    const { drafts, sends } = draftsOf({ messages, queueId })!;
+    const context = {
+      deadlineAtMonotonicMs: clock.monotonicMs() + 60_000 + 100 * number,
+      signal: NEVER,
+    };
+    const encoded = { topic, drafts, drafted: sends[0]!, quotaUser: undefined, context };
+    batcher.add({ ...encoded, plainId: null, onResult: () => {} });
+    return settled();
+  };
+  return { clock, calls, send, sent: () => calls.map(({ ids }) => ids.join('')) };
+}
+
+test('sends to the queues of another broker group leave together when the previous call is answered', async () => {
+  const { calls, send, sent } = ownedElsewhere();
+  for (const number of [0, 1, 2, 4]) await send(number, number % 4);
+  deepEqual(sent(), ['<0>']);
+  calls[0]!.answer();
+  await settled();
+  deepEqual(sent(), ['<0>', '<1><2><4>']);
+});
+
+test('a stalled call holds up no other topic, other queues only briefly, and its own queue until it ends', async () => {
+  const { clock, send, sent } = ownedElsewhere();
+  for (const number of [0, 1, 4]) await send(number, number % 4);
+  await send(5, 0, 'other');
+  deepEqual(sent(), ['<0>', '<5>']);
+  await clock.advanceSettling(MOVED_SENDS.gatherMsMax);
+  deepEqual(sent(), ['<0>', '<5>', '<1>']);
 });

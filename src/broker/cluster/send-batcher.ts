@@ -27,6 +27,7 @@ import { JOINT_CALLS, MOVED_SENDS as LIMITS } from '../common/limits/produce.ts'
 import { ENTRY_MARK_LENGTH_MAX } from '../common/message-identity.ts';
 import { endedEarly } from './gateway-errors.ts';
 import { type AskGroup, callWith, fitsShortForm } from './send-call.ts';
+import { SendGathering } from './send-gathering.ts';
 import { type Lane, type QueuedSend, SendLanes, type SpreadKey } from './send-lanes.ts';
 
 export interface SendBatcherOptions {
@@ -72,12 +73,14 @@ export class SendBatcher {
   readonly #options: SendBatcherOptions;
   readonly #lanes = new SendLanes();
   readonly #bodies = new HeldBodies();
+  readonly #gathering: SendGathering;
   #ready = new Set<Lane>();
   #sendCount = 0;
   #isClosed = false;
 
   constructor(options: SendBatcherOptions) {
     this.#options = options;
+    this.#gathering = new SendGathering(options.clock, (lane) => this.#wake(lane));
   }
 
   /** @param send its drafts are records of its topic */
@@ -102,6 +105,7 @@ export class SendBatcher {
 
   close(): void {
     this.#isClosed = true;
+    this.#gathering.endAll();
     for (const lane of this.#lanes.all()) {
       lane.pause?.cancel();
       lane.pause = null;
@@ -161,6 +165,7 @@ export class SendBatcher {
     const usual = this.#targetOf(lane, layout);
     const target = lane.waiting.some(hasReturned) ? { ...usual, mayOverlap: false } : usual;
     if (lane.openCount > 0 && !target.mayOverlap) return;
+    if (this.#isForeign(target) && this.#gathering.holds(target.brokerGroup, lane)) return;
     lane.mayOverlap = target.mayOverlap;
     const waiting = this.#takeHopeful(lane, target.isFixed && queue === undefined, nowMs);
     const epoch = lane.hint?.epoch ?? queue?.epoch ?? 0;
@@ -173,7 +178,8 @@ export class SendBatcher {
       const fits =
         call !== undefined &&
         call.sizeBytes + sizeBytes <= JOINT_CALLS.sizeBytesMax &&
-        (isOnlyCall ||
+        (this.#isForeign(target) ||
+          isOnlyCall ||
           Math.abs(firstDeadlineMs - call.firstDeadlineMs) <= JOINT_CALLS.deadlineMsMax);
       if (!fits && isOnlyCall) {
         lane.waiting = waiting.slice(waiting.indexOf(queued));
@@ -211,6 +217,10 @@ export class SendBatcher {
     }
     const brokerGroup = key.startsWith('@') ? key.slice(1) : (hint?.brokerGroup ?? null);
     return { brokerGroup, mayOverlap: false, isFixed: false };
+  }
+
+  #isForeign(target: Target): target is Target & { readonly brokerGroup: string } {
+    return target.brokerGroup !== null && target.brokerGroup !== this.#options.groupId;
   }
 
   /** Waits for the calls that were made while the topic was spread: their sends may come back. */
@@ -252,6 +262,9 @@ export class SendBatcher {
     for (let at = 0; at < sends.length; at++) sends[at]!.place = at; // below the length
     const { topic, key } = call.shares[0]!.lane; // a call is made for a send
     const context = this.#contextOf(call, sends);
+    const gatherings = this.#isForeign(call)
+      ? call.shares.map(({ lane }) => this.#gathering.begin(call.brokerGroup, lane))
+      : [];
     let results: readonly (SendResult | null)[];
     try {
       const brokerGroup = call.brokerGroup ?? (await locate(topic, key === 'orderHome', context));
@@ -263,6 +276,7 @@ export class SendBatcher {
       if (!(error instanceof Error)) throw error;
       results = sends.map(() => error);
     }
+    for (const end of gatherings) end();
     for (const share of call.shares) this.#settle(share, call.mayOverlap, results);
   }
 

@@ -6,7 +6,7 @@ import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { QueueOffset, Term } from '../../base/units.ts';
 import { brokerService } from '../front/native/broker-service.ts';
 import type { BrokerCall, BrokerReply, BrokerRequest } from './broker-api.ts';
-import { createGrpcForwardTransport } from './forward-transport.ts';
+import { connectOtherGroup, createGrpcForwardTransport } from './forward-transport.ts';
 
 const never = new AbortController().signal;
 setMaxListeners(0, never);
@@ -157,4 +157,20 @@ test('a poll ends at the leader when its caller gives up, and all do when the st
   equal(signals[1]!.aborted, false);
   transport.close();
   await Promise.all([lost, once(signals[1]!, 'abort')]);
+});
+
+test('a call to another broker group ends at its deadline or by its caller, and the next one is answered', async (t) => {
+  const { port } = await listen(t, (call) =>
+    call.request.messages[0].messageId === 'stalls' ? new Promise(() => {}) : echo(call),
+  );
+  const client = connectOtherGroup(`127.0.0.1:${port}`);
+  t.after(() => client.close());
+  await rejects(client.call({ ...aSend('stalls'), remainingMs: 20 }, never), {
+    reason: 'timedOut',
+  });
+  const caller = new AbortController();
+  const cancelled = client.call(aSend('stalls'), caller.signal);
+  caller.abort();
+  await rejects(cancelled, { reason: 'cancelled' });
+  equal(textOf(await client.call(aSend('next'), never)), 'next');
 });

@@ -5,8 +5,11 @@ import {
   createBrokerCallClient,
 } from '../../client/broker-call-client.ts';
 import { CallStream, type CallStreamCodec } from '../../client/call-stream.ts';
+import { shortReason } from '../../client/short-reason.ts';
+import { worded } from '../../protocol/failures/reasons.ts';
 import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import type { BrokerCall, BrokerReply } from './broker-api.ts';
+import { GATEWAY_LIMITS } from './limits/cluster.ts';
 
 export interface ForwardTransport {
   /**
@@ -33,6 +36,31 @@ export function createGrpcForwardTransport(): ForwardTransport {
       for (const node of nodes.values()) node.close();
       nodes.clear();
     },
+  };
+}
+
+/** Connects to a node of another broker group. Its callers have no timer of their own, and a stream has no deadlines. */
+export function connectOtherGroup(address: string): BrokerCallClient {
+  const node = new NodeCalls(address);
+  return {
+    call: async (call, signal) => {
+      const ending = new AbortController();
+      const end = (): void => ending.abort();
+      const timer = setTimeout(end, Math.min(call.remainingMs, GATEWAY_LIMITS.callMsMax));
+      if (signal.aborted) end();
+      signal.addEventListener('abort', end, { once: true });
+      try {
+        return await node.call(call, ending.signal);
+      } catch (error) {
+        if (signal.aborted || !ending.signal.aborted) throw error;
+        const said = worded('didNotAnswer', { address, why: shortReason('Deadline exceeded') });
+        throw new BrokerCallFailure('timedOut', said, { cause: error });
+      } finally {
+        clearTimeout(timer);
+        signal.removeEventListener('abort', end);
+      }
+    },
+    close: () => node.close(),
   };
 }
 

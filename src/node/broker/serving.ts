@@ -3,13 +3,15 @@
 import { randomBytes } from 'node:crypto';
 import { SECOND_MS } from '../../base/durations.ts';
 import { FatalError } from '../../base/errors.ts';
-import { createGrpcForwardTransport } from '../../broker/common/forward-transport.ts';
+import {
+  connectOtherGroup,
+  createGrpcForwardTransport,
+} from '../../broker/common/forward-transport.ts';
 import type { AccessGate } from '../../broker/front/access/access-gate.ts';
 import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
 import type { StateCopy } from '../../broker/front/state-copy.ts';
 import { createGrpcAdminTransport } from '../../broker/group/admin/admin-ports.ts';
 import { createBroker } from '../../broker/group/broker.ts';
-import { createBrokerCallClient } from '../../client/broker-call-client.ts';
 import { NameServerClient } from '../../client/name-server-client.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import type { NodeClock } from '../../io/node/node-clock.ts';
@@ -173,7 +175,7 @@ async function networkOf(
     storeHost: await storeHostOf(options),
     forwards: createGrpcForwardTransport(),
     admin: createGrpcAdminTransport(),
-    connectBroker: (address) => createBrokerCallClient(address),
+    connectBroker: connectOtherGroup,
     connectNameServer: (address, keys, use) => new NameServerClient(address, keys, use),
     peerAddresses: () => transport.peerAddresses(),
     resolve: addressesOfHost,

@@ -86,6 +86,8 @@ export const MOVED_SENDS = {
   /** Pause of a queue whose owner is not ready. It doubles up to `pauseMsMax`. */
   pauseMsMin: 5,
   pauseMsMax: 160,
+  /** How long sends wait for the answer to their topic's previous call to the same broker group. */
+  gatherMsMax: 250,
   /** Broker groups that one send is passed through without a pause. */
   hopsMax: 4,
   /** Longer than the de-duplication window, in which a new owner may refuse one send and store the next. */
