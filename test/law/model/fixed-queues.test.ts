@@ -34,3 +34,29 @@ test('a message that is stored during a deletion may be in the next topic, and l
   deepEqual(verdictOf(2_500), []);
   deepEqual(verdictOf(3_500), ['offsetGap']);
 });
+
+test('the conversion of the next topic of that name leaves nothing of this one behind', () => {
+  const verdictOf = (convertedMs: number) => {
+    const deletion = { topic: TOPIC, fromMs: 20_000, untilMs: 20_000, remade: { atMs: 20_000 } };
+    const leaving = {
+      topic: TOPIC,
+      brokerGroups: ['broker-a'],
+      fromMs: convertedMs,
+      untilMs: 40_000,
+    };
+    const story = new Story([
+      { kind: 'topicDeletion', ...deletion },
+      { kind: 'leftBehind', ...leaving },
+    ]);
+    story.ledger.fixings.push({ topic: TOPIC, isNew: false, fromMs: 0, untilMs: 0 });
+    for (const offset of [0, 1, 2]) {
+      const send = story.begin();
+      const place = story.store(send, 10 ** 12 + offset);
+      if (offset === 1) send.receipt = null;
+      else send.places.push(place);
+    }
+    return story.verdictOf(judgeFixedQueues);
+  };
+  deepEqual(verdictOf(30_000), []);
+  deepEqual(verdictOf(10_000), ['offsetGap']);
+});

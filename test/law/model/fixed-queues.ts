@@ -35,7 +35,7 @@ export function judgeFixedQueues(ledger: Ledger): void {
       ) ?? {};
     // So may a queue that the conversion has left behind.
     const isStray = (send: Send, copy: Copy) =>
-      copy.queueOffset >= JUMP && isLeftByConversion(ledger, send, copy);
+      copy.queueOffset >= JUMP && isLeftByConversion(ledger, send, copy, deletedMs);
     const copies = sends
       .flatMap((send) =>
         [...queuedCopiesOf(send), ...addressedCopiesOf(send)].filter(
@@ -53,8 +53,9 @@ export function judgeFixedQueues(ledger: Ledger): void {
   }
 }
 
-function isLeftByConversion(ledger: Ledger, send: Send, copy: Copy): boolean {
-  const leaving = ledger.leavingOf(send, copy);
+/** @param untilMs a later conversion concerns the next topic of that name */
+function isLeftByConversion(ledger: Ledger, send: Send, copy: Copy, untilMs: number): boolean {
+  const leaving = ledger.leavingOf(send, copy, untilMs);
   return leaving?.kind === 'leftBehind' && leaving.topic !== null;
 }
 
