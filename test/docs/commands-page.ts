@@ -1,9 +1,24 @@
 /** Writes docs/commands.md from the help of the real argument parsers. */
-import type { Command } from 'commander';
+import type { Command, Option } from 'commander';
 import { buildProgram } from '../../src/cli/main.ts';
 import { MemoryTerminal } from '../cli/memory-environment.ts';
 
 const HELP_COLUMNS = 100;
+
+/** The commands that have all these options link to one description. */
+const SHARED = {
+  heading: 'Options of a planned change',
+  flags: [
+    '--dry-run',
+    '--yes',
+    '--if-config',
+    '--if-plan',
+    '--wait',
+    '--no-wait',
+    '--allow',
+    '--steal',
+  ],
+} as const;
 
 const INTRODUCTION = `# Commands
 
@@ -21,22 +36,48 @@ export async function commandsPage(): Promise<string> {
     const verbs = childrenOf(noun).map((verb) => linkTo([noun.name(), verb.name()]));
     return `| ${linkTo([noun.name()])} | ${noun.description()} | ${verbs.join(', ')} |`;
   });
+  const commands = nouns.flatMap((noun) => [noun, ...childrenOf(noun)]);
+  const shared = commands.map(sharedOptionsOf).find((options) => options.length > 0) ?? [];
+  const sharedRows = shared.map((option) => {
+    return `| \`${option.flags}\` | ${program.createHelp().optionDescription(option)} |`;
+  });
   const parts = [
     INTRODUCTION,
     ['| Command | Purpose | Subcommands |', '|---|---|---|', ...rows].join('\n'),
     '## Global options and exit codes',
     helpOf(program),
-    ...nouns.flatMap((noun) => sectionsOf(noun, [noun.name()])),
+    `## ${SHARED.heading}`,
+    ['| Option | Meaning |', '|---|---|', ...sharedRows].join('\n'),
+    ...nouns.flatMap((noun) => sectionsOf(noun, [noun.name()], shared)),
   ];
   return `${parts.join('\n\n')}\n`;
 }
 
-function sectionsOf(command: Command, path: readonly string[]): readonly string[] {
+function sectionsOf(
+  command: Command,
+  path: readonly string[],
+  shared: readonly Option[],
+): readonly string[] {
+  const own = sharedOptionsOf(command);
+  const isShared = textOf(own) === textOf(shared);
+  for (const option of isShared ? own : []) option.hideHelp();
+  const anchor = SHARED.heading.toLowerCase().replaceAll(' ', '-');
   return [
     `${'#'.repeat(path.length + 1)} ${path.join(' ')}`,
     helpOf(command),
-    ...childrenOf(command).flatMap((child) => sectionsOf(child, [...path, child.name()])),
+    ...(isShared ? [`Also the [${SHARED.heading.toLowerCase()}](#${anchor}).`] : []),
+    ...childrenOf(command).flatMap((child) => sectionsOf(child, [...path, child.name()], shared)),
   ];
+}
+
+/** Empty unless the command has them all. */
+function sharedOptionsOf({ options }: Command): readonly Option[] {
+  const found = SHARED.flags.flatMap((flag) => options.filter(({ long }) => long === flag));
+  return found.length === SHARED.flags.length ? found : [];
+}
+
+function textOf(options: readonly Option[]): string {
+  return JSON.stringify(options.map((each) => [each.flags, each.description, each.defaultValue]));
 }
 
 /** Leaves out hidden commands, which include the short forms, and the built-in `help`. */

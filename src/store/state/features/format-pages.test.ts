@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { withSharedStructures } from '../../../../test/docs/shared-structures.ts';
 import { ADMIN_CALLS } from '../../../protocol/admin/admin.ts';
 import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
 import type { AnyMessage, RequestForm } from '../../../protocol/requests/define-request.ts';
@@ -87,11 +88,21 @@ const levels: Generated = {
   ],
 };
 
-const PAGES = [
-  ...[commands, tables, levels],
-  requestsOf('requests to a broker', BROKER_CALLS.requests),
-  requestsOf('requests of administration', ADMIN_CALLS.requests),
-];
+function requestTables(): readonly Generated[] {
+  const whole = [
+    requestsOf('requests to a broker', BROKER_CALLS.requests),
+    requestsOf('requests of administration', ADMIN_CALLS.requests),
+  ];
+  const { texts, structures } = withSharedStructures(whole.map(({ lines }) => lines.join('\n')));
+  const rows = [...structures].map(([name, fields]) => `| *${name}* | ${fields} |`).sort();
+  const lines = ['| Name | Fields |', '|---|---|', ...rows];
+  return [
+    ...whole.map((each, at) => ({ ...each, lines: texts[at].split('\n') })),
+    { page: 'docs/format/requests.md', name: 'shared structures', lines },
+  ];
+}
+
+const PAGES = [commands, tables, levels, ...requestTables()];
 
 for (const { page, name, lines } of PAGES) {
   test(`${page} has the table of ${name}`, () => {
