@@ -59,6 +59,8 @@ export interface TestClusterOptions {
   readonly httpHeaders?: Readonly<Record<string, string>>;
   /** Where node `i` keeps its data; a directory below the cluster's by default. */
   readonly directoryOf?: (nodeId: string) => string;
+  /** For a cluster that a later process starts again: a folder that stays, and ports that are not reserved. */
+  readonly lasting?: { readonly folder: string; readonly firstPort: number };
   /** `dist/src/bin/` of the program that a process runs, asked at each start; this build by default. */
   readonly binFolderOf?: (name: string) => string;
 }
@@ -72,6 +74,7 @@ export class TestCluster {
   /** More options of every broker, from its next start on. */
   brokerArgs: readonly string[];
   readonly #directory: string;
+  readonly #isLasting: boolean;
   readonly #segmentSizeBytes: number;
   readonly #autoCreateTopics: boolean;
   readonly #groupId: string;
@@ -91,6 +94,7 @@ export class TestCluster {
     options: TestClusterOptions,
   ) {
     this.#directory = directory;
+    this.#isLasting = options.lasting !== undefined;
     this.nodes = nodes;
     this.#founders = nodes;
     this.nameServer = nameServer;
@@ -121,9 +125,13 @@ export class TestCluster {
   }
 
   static async plan(options: TestClusterOptions = {}): Promise<TestCluster> {
-    const { nodeCount = 3 } = options;
-    const directory = mkdtempSync(join(tmpdir(), 'mq-raft-test-'));
-    const ports = await reservePorts(PORTS_PER_NODE * nodeCount + 1);
+    const { nodeCount = 3, lasting } = options;
+    const directory = lasting?.folder ?? mkdtempSync(join(tmpdir(), 'mq-raft-test-'));
+    const length = PORTS_PER_NODE * nodeCount + 1;
+    const ports =
+      lasting === undefined
+        ? await reservePorts(length)
+        : Array.from({ length }, (_, at) => lasting.firstPort + at);
     const nodes = Array.from({ length: nodeCount }, (_, i): NodePlan => {
       const nodeId = `${options.nodePrefix ?? 'n'}${i + 1}`;
       const place = options.directoryOf?.(nodeId) ?? join(directory, nodeId);
@@ -319,7 +327,7 @@ export class TestCluster {
 
   async #close(): Promise<void> {
     await Promise.all([...this.#processes.keys()].map((name) => this.kill(name, 'SIGTERM')));
-    rmSync(this.#directory, { recursive: true, force: true });
+    if (!this.#isLasting) rmSync(this.#directory, { recursive: true, force: true });
   }
 
   async #spawn(

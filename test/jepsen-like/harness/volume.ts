@@ -31,6 +31,14 @@ export class Volume {
     return volume;
   }
 
+  /** Mounts the file system that an earlier process has created, also if that was killed and left it mounted. */
+  static async reopen(folder: string): Promise<Volume> {
+    const volume = new Volume(folder, true);
+    await tryRun('umount', volume.#mountPoint);
+    await volume.mount();
+    return volume;
+  }
+
   /** The folder beside the data is the node's too: what is moved away stays on this file system. */
   get directory(): string {
     return join(this.#mountPoint, 'data');

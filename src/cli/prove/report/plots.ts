@@ -83,14 +83,7 @@ export function drawRates(
   faults: readonly Shaded[],
   axis: Axis,
 ): string {
-  const highest = Math.max(
-    10,
-    ...series.flatMap(({ points }) => points.map(([, rate]) => rate ?? 0)),
-  );
-  const unit = 10 ** Math.floor(Math.log10(highest)) / 5;
-  const top = Math.ceil(highest / unit) * unit;
-  const y = (rate: number): number =>
-    tenths(PLOT_HEIGHT - (rate / top) * (PLOT_HEIGHT - HEAD_ROOM));
+  const { top, y } = scaleOf(series);
   const outline = (series[0]?.points ?? []).map(([ms, rate]) => `${axis.x(ms)},${y(rate ?? 0)}`);
   const area = `<polygon points="${axis.x(0)},${PLOT_HEIGHT} ${outline.join(' ')} ${axis.x(axis.endMs)},${PLOT_HEIGHT}" fill="${COLORS.line}" opacity="0.12"/>`;
   const ticks = [0, top / 2, top].map((rate) => yTick(y(rate), `${countText(rate)}/s`, axis));
@@ -100,6 +93,19 @@ export function drawRates(
     shade(faults, PLOT_HEIGHT, axis) + ticks.join('') + area + lines.join(''),
     axis,
   );
+}
+
+/** A linear scale from 0 to a round number at or above all values. */
+export function scaleOf(series: readonly Series[]) {
+  const highest = Math.max(
+    10,
+    ...series.flatMap(({ points }) => points.map(([, value]) => value ?? 0)),
+  );
+  const unit = 10 ** Math.floor(Math.log10(highest)) / 5;
+  const top = Math.ceil(highest / unit) * unit;
+  const y = (value: number): number =>
+    tenths(PLOT_HEIGHT - (value / top) * (PLOT_HEIGHT - HEAD_ROOM));
+  return { top, y };
 }
 
 /** The height of a latency, on a logarithmic scale. */
@@ -124,7 +130,7 @@ export function line({ color, points }: Series, axis: Axis, y: (value: number) =
   return `<path d="${steps.join('')}" fill="none" stroke="${color}" stroke-width="1.4" stroke-linejoin="round"/>`;
 }
 
-function yTick(y: number, text: string, axis: Axis): string {
+export function yTick(y: number, text: string, axis: Axis): string {
   return (
     `<line x1="${axis.x(0)}" x2="${WIDTH - RIGHT}" y1="${y}" y2="${y}" stroke="#e6e9ee"/>` +
     `<text x="${axis.x(0) - 8}" y="${y + 4}" text-anchor="end">${text}</text>`
