@@ -28,10 +28,10 @@ const command = new Command('npm run bench --')
     listOf(SYSTEM_NAMES),
   )
   .option('--stages <stages>', `of ${STAGES}`, listOf(STAGES))
-  .option('--rounds <count>', 'measured rounds (default: 5, or 3 with --scaling)', count)
+  .option('--rounds <count>', 'measured rounds', count, 5)
   .option(
     '--seconds <seconds>',
-    'the length of a round (default: 2, or 8 with --scaling)',
+    'the length of a round (default: 2, or 6 with --scaling)',
     positive,
   )
   .option('--warm-up <count>', 'messages for each system before it is measured', count, 200_000)
@@ -50,7 +50,7 @@ const options = command.opts<{
   only?: (typeof SYSTEM_NAMES)[number][];
   stages?: (typeof STAGES)[number][];
   scaling?: true | ScalingWork[];
-  rounds?: number;
+  rounds: number;
   seconds?: number;
   warmUp: number;
   rate: number;
@@ -60,11 +60,10 @@ if (options.write && [options.only, options.stages, options.scaling].some(Array.
 
 progress(`load average ${loadavg()[0]?.toFixed(2)}`);
 // Under a quota, one garbage collection can take a second.
-const defaults =
-  options.scaling === undefined ? { rounds: 5, seconds: 2 } : { rounds: 3, seconds: 8 };
+const defaultSeconds = options.scaling === undefined ? 2 : 6;
 const rounds = {
-  roundCount: options.rounds ?? defaults.rounds,
-  seconds: options.seconds ?? defaults.seconds,
+  roundCount: options.rounds,
+  seconds: options.seconds ?? defaultSeconds,
   warmUpCount: options.warmUp,
 };
 if (options.scaling === undefined) await compare({ ...rounds, pacedPerSecond: options.rate });
