@@ -144,6 +144,43 @@ test('a fixed topic keeps the name of its home, which passes to the heir of a re
   }
 });
 
+test('each other owner of a fixed topic adds a name for sends, with all queues', () => {
+  const owner = (group: string, nodeId: string, home: string, claimsLeadership = false) => {
+    const { classic, ...rest } = listing(group, 0);
+    const relayedHomes = [{ name: home, positions: [0] }];
+    const address = `${group}-${nodeId}:10911`;
+    const own = { ...classic, address, relayedHomes };
+    return { ...rest, nodeId: NodeId(nodeId), claimsLeadership, classic: own };
+  };
+  const said = routesOf(
+    owner('a', 'n1', 'b', true),
+    owner('a', 'n2', 'b'),
+    listing('b', 8, 'b'),
+    owner('c', 'n1', 'b', true),
+    listing('owns-none', 0),
+    owner('is-behind', 'n1', 'former-home'),
+  );
+  deepEqual(masters(said, 'pay'), [
+    ['b', 'b:10911'],
+    ['b.a-relay', 'a-n2:10911'],
+    ['b.c-relay', 'c-n1:10911'],
+  ]);
+  deepEqual(
+    route(said, 'pay').queueDatas.map((each) => [
+      each.perm,
+      each.readQueueNums,
+      each.writeQueueNums,
+    ]),
+    [
+      [6, 8, 8],
+      [2, 0, 8],
+      [2, 0, 8],
+    ],
+  );
+  deepEqual(clusterInfo(said).brokerAddrTable['b.a-relay'].brokerAddrs, { 0: 'a-n2:10911' });
+  equal(topicRoute(said, 'pay', { hasRelay: false }).brokerDatas.length, 1);
+});
+
 test('routes are derived once for each state of the table, and again after every kind of change', () => {
   const table = new RouteTable();
   const addresses = () =>

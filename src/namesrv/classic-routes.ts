@@ -10,10 +10,12 @@
  * each queue twice. The operator can turn the relay name off.
  *
  * A fixed topic has all its queues under the name of its home. When that group retires, the name stays as an alias of
- * its successor's nodes, and the group itself leaves the routes.
+ * its successor's nodes, and the group itself leaves the routes. Each other broker group that owns one of the queues
+ * adds a relay name, or two nodes would take all sends. A name cannot have only that group's queues, because clients
+ * number the queues of every name from 0.
  */
 
-import { RELAY_SUFFIX } from '../base/broker-group-name.ts';
+import { ownerRelayName, RELAY_SUFFIX } from '../base/broker-group-name.ts';
 import { clusterNameOf } from '../base/cluster-name.ts';
 import type { ClassicPort, Registration } from '../protocol/nodes/name-server.ts';
 import { TRACE_TOPIC } from '../protocol/reserved-topics.ts';
@@ -67,19 +69,21 @@ export function topicRoute(
 ): object | null {
   const groups = listingsOf(said, topic);
   if (groups.length === 0) return null;
+  const named = groups.map((group) => ({
+    group,
+    relays: hasRelay ? [...relayOf(group), ...ownerRelaysOf(said, group, topic)] : [],
+  }));
   return {
-    brokerDatas: groups.flatMap((group) => brokersOf(group, { hasRelay }, zone)),
+    brokerDatas: named.flatMap(({ group, relays }) => [ownBroker(group, zone), ...relays]),
     filterServerTable: {},
-    queueDatas: groups.flatMap((group) => {
-      const own = queueData(group.name, group);
-      const permission = group.permission & PERMISSION.write;
-      const relay = {
-        ...queueData(group.name + RELAY_SUFFIX, { ...group, permission }),
+    queueDatas: named.flatMap(({ group, relays }) => [
+      queueData(group.name, group),
+      ...relays.map(({ brokerName }) => ({
+        ...queueData(brokerName, { ...group, permission: group.permission & PERMISSION.write }),
         // Some programs list these queues whatever the permission. Producers take a new topic's count from the template's.
         readQueueNums: topic === TEMPLATE_TOPIC ? group.queueCount : 0,
-      };
-      return hasRelay && group.nodes.length > 1 ? [own, relay] : [own];
-    }),
+      })),
+    ]),
   };
 }
 
@@ -124,12 +128,16 @@ export function clusterInfo(
   for (const { cluster, name } of groups) {
     clusters.set(cluster, [...(clusters.get(cluster) ?? []), name]);
   }
+  const ownerRelays = groups.flatMap((group) =>
+    (group.newest.classic.relayedHomes ?? []).map(({ name }) => ownerRelay(name, group)),
+  );
+  const brokers = hasRelay
+    ? [...groups, ...aliases]
+        .flatMap((group) => [ownBroker(group), ...relayOf(group)])
+        .concat(ownerRelays)
+    : [...groups, ...aliases].map((group) => ownBroker(group));
   return {
-    brokerAddrTable: Object.fromEntries(
-      [...groups, ...aliases]
-        .flatMap((group) => brokersOf(group, { hasRelay }))
-        .map((broker) => [broker.brokerName, broker]),
-    ),
+    brokerAddrTable: Object.fromEntries(brokers.map((broker) => [broker.brokerName, broker])),
     clusterAddrTable: Object.fromEntries(clusters),
   };
 }
@@ -143,7 +151,7 @@ function listingsOf(
   for (const group of classicGroups(said)) {
     const shape = shapeOf(group.newest, topic);
     if (shape === null || shape.queueCount === 0) continue;
-    const home = homeOf(group.newest, topic);
+    const home = homeOf(group.newest, topic, 'homes');
     const name = home ?? group.name;
     if (group.isRetired && (home === undefined || byName.has(name))) continue;
     byName.set(name, { ...group, ...shape, name });
@@ -155,15 +163,20 @@ function listingsOf(
   );
 }
 
-const knownHomes = new WeakMap<ClassicNode, ReadonlyMap<number, string>>();
+const knownHomes = new WeakMap<object, ReadonlyMap<number, string>>();
 
-/** undefined: the node does not list it as a fixed topic. */
-function homeOf(node: ClassicNode, topic: string): string | undefined {
-  const { homes = [] } = node.classic;
+/** undefined: the topic is not in that list of the node's fixed topics. */
+function homeOf(
+  node: ClassicNode,
+  topic: string,
+  list: 'homes' | 'relayedHomes',
+): string | undefined {
+  const homes = node.classic[list];
+  if (homes === undefined) return undefined;
   const byPosition =
-    knownHomes.get(node) ??
+    knownHomes.get(homes) ??
     new Map(homes.flatMap(({ name, positions }) => positions.map((at) => [at, name] as const)));
-  knownHomes.set(node, byPosition);
+  knownHomes.set(homes, byPosition);
   return byPosition.get(topicPlacesOf(node).get(topic) ?? -1);
 }
 
@@ -216,17 +229,35 @@ function shapeOf(node: ClassicNode, topic: string): TopicShape | null {
   return { queueCount: classic.queueCounts[at] ?? 0, permission: classic.permissions[at] ?? 0 };
 }
 
-/** The broker group under both of its names. The relay ignores the zone: it must not fail with the master. */
-function brokersOf(
-  group: ClassicGroup,
-  { hasRelay }: Required<RouteOptions>,
-  zone = '',
-): readonly BrokerData[] {
-  const relay = hasRelay ? group.nodes[1] : undefined;
+function ownBroker(group: ClassicGroup, zone = ''): BrokerData {
   const near = group.punctual.find(({ classic }) => zone !== '' && classic.zone === zone);
   const others = group.nodes.filter((node) => node !== near);
-  const own = brokerData(group, group.name, near ? others.toSpliced(1, 0, near) : others);
-  return relay === undefined ? [own] : [own, brokerData(group, group.name + RELAY_SUFFIX, [relay])];
+  return brokerData(group, group.name, near ? others.toSpliced(1, 0, near) : others);
+}
+
+/** The relay ignores the zone: it must not fail with the master. A broker group of one node has none. */
+function relayOf(group: ClassicGroup): readonly BrokerData[] {
+  return group.nodes
+    .slice(1, 2)
+    .map((node) => brokerData(group, group.name + RELAY_SUFFIX, [node]));
+}
+
+/** The relays of the other broker groups that own queues of a fixed topic. */
+function ownerRelaysOf(
+  said: readonly GroupRegistrations[],
+  listing: ClassicGroup,
+  topic: string,
+): readonly BrokerData[] {
+  const home = homeOf(listing.newest, topic, 'homes');
+  if (home === undefined) return [];
+  return classicGroups(said)
+    .filter(({ isRetired, newest }) => !isRetired && homeOf(newest, topic, 'relayedHomes') === home)
+    .map((owner) => ownerRelay(home, owner));
+}
+
+/** A follower if there is one, because the leader is the busiest node. */
+function ownerRelay(home: string, owner: ClassicGroup): BrokerData {
+  return brokerData(owner, ownerRelayName(home, owner.name), owner.nodes.slice(0, 2).slice(-1));
 }
 
 interface BrokerData {

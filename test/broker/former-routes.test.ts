@@ -157,3 +157,35 @@ test("a relay's name counts as that of its broker group, also when that has reti
   deepEqual(await use(a, 1), [CODE.success, 1]);
   deepEqual(await use(b, 3), [CODE.systemBusy, 1]);
 });
+
+test("an owner's relay of a fixed topic serves the queue that a send result names", async (t) => {
+  const { groups, a, b, connect } = await openListed(t);
+  await groups.createFixed([a]);
+  await a.send({ messageId: 'A0' });
+  await groups.move(0, b);
+  const atB = await connect(b);
+  const named = { bname: 'broker-a.broker-b-relay' };
+  const { code, body } = await pull(atB, 0, named);
+  equal(code, CODE.success);
+  equal(Buffer.from(body).includes('UNIQ_KEY\x01A0'), true);
+  await save(atB, 1, named);
+  equal(a.replica.state.progress(GROUP, TOPIC, 0).consumerOffset, 1);
+  equal((await pull(atB, 0, { bname: 'broker-b-relay' })).code, CODE.systemBusy);
+});
+
+test('every broker group names the home in its answer to the reset of a fixed topic', async (t) => {
+  const { groups, a, b, connect } = await openListed(t);
+  await groups.createFixed([a]);
+  await a.send({ messageId: 'A0' });
+  await groups.move(0, b);
+  for (const each of [a, b]) await each.call({ kind: 'subscribe', group: GROUP, topics: [TOPIC] });
+  const fields = { topic: TOPIC, group: GROUP, timestamp: 0, isForce: true };
+  const { body, code, remark } = await (await connect(b)).ask(REQUEST_CODE.resetOffset, fields);
+  equal(code, CODE.success, remark);
+  deepEqual(
+    Buffer.from(body)
+      .toString()
+      .match(/broker-\w/g),
+    ['broker-a'],
+  );
+});

@@ -151,7 +151,7 @@ test('an heir that cannot ask gives no new lock until those of the retired group
   deepEqual(await lock(c, 'second'), [0]);
 });
 
-test('a fixed topic is registered by its home and heir, and a closed one for reading if it was used', async (t) => {
+test('a fixed topic is registered by its home, heir and owner, and a closed one for reading if it was used', async (t) => {
   const { groups, a, b, c, list } = await openHome(t);
   await groups.createSpread(2, 'spread');
   await b.send({ topic: 'spread' });
@@ -167,7 +167,7 @@ test('a fixed topic is registered by its home and heir, and a closed one for rea
   const homes = [{ name: 'broker-a', positions: [0] }];
   deepEqual(listed, [
     { queueCounts: [1, 2], permissions: [6, 6], homes },
-    { queueCounts: [0, 2], permissions: [0, 4] },
+    { queueCounts: [0, 2], permissions: [0, 4], relayedHomes: homes },
     { queueCounts: [1, 0], permissions: [6, 0], homes },
   ]);
 });

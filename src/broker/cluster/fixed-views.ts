@@ -95,7 +95,7 @@ async function reset(
   const done = parts.flatMap((part) => part.queues).sort((a, b) => a.queueId - b.queueId);
   const isEachOnce = new Set(done.map((each) => each.queueId)).size === done.length;
   if (isEachOnce && done.length === queues.length)
-    return { kind: 'offsetReset', queues: done, ...idsIn(parts) };
+    return { kind: 'offsetReset', queues: done, home: layout.placement.home, ...idsIn(parts) };
   throw brokerError('queuesMoving', { topic });
 }
 

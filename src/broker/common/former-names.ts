@@ -3,7 +3,7 @@
  * When a home retires, its name leads to its successor, for all topics. Until a member refreshes its route, it still uses
  * the queues and offsets of the former names. Applied to another queue, those offsets would repeat or skip messages.
  */
-import { RELAY_SUFFIX } from '../../base/broker-group-name.ts';
+import { ownerRelayName, RELAY_SUFFIX } from '../../base/broker-group-name.ts';
 import { isFixed, type TopicLayout } from '../../protocol/topic-layout.ts';
 import { BrokerError } from './broker-api.ts';
 import type { Numbering } from './group-numbers.ts';
@@ -30,8 +30,9 @@ export function hasFormerName(
   nowMs: number,
 ): boolean {
   if (queue.brokerName === undefined) return false;
-  const brokerName = withoutRelay(here, queue.brokerName);
   const home = isFixed(layout) ? layout.placement.home : here.groupId;
+  if (isFixed(layout) && queue.brokerName === ownerRelayName(home, here.groupId)) return false;
+  const brokerName = withoutRelay(here, queue.brokerName);
   if (brokerName !== '' && brokerName !== home && here.listed(brokerName) !== null) return true;
   if (!isFixed(layout) || here.groupId === home) return false;
   if (here.groupId !== holderOf(here, layout)) return true;

@@ -98,6 +98,7 @@ const classic = {
   createsTopics: true,
   homes: [{ name: 'b', positions: [1] }],
   zone: 'z',
+  relayedHomes: [{ name: 'c', positions: [0] }],
 };
 const registration = {
   ...broker,

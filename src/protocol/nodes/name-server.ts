@@ -137,6 +137,8 @@ const addresses: FieldType<RegisteredAddresses> = {
   absent: { raft: '', grpc: '', http: '' },
 };
 
+const homeList = optional(list({ name: field(1, text), positions: field(2, u32List) }));
+
 /** What clients of RocketMQ 4 are told about a node. */
 const classicPort = wireMessage({
   address: field(1, text),
@@ -147,14 +149,18 @@ const classicPort = wireMessage({
   /** The first message to a topic creates it. */
   createsTopics: field(4, flag),
   /** The broker names under which the node lists fixed topics, each with the positions of those topics. */
-  homes: field(5, optional(list({ name: field(1, text), positions: field(2, u32List) }))),
+  homes: field(5, homeList),
   /** Clients in this zone get this node as the first slave. */
   zone: field(9, optional(text)),
-}).checked(({ address, homes = [], zone = '' }) => {
+  /** The homes of fixed topics that another broker group lists, and of which this one owns a queue. */
+  relayedHomes: field(10, homeList),
+}).checked(({ address, homes = [], relayedHomes = [], zone = '' }) => {
   requireLength(zone, 'zone', 0);
   requireLength(address, 'classic address', 1);
-  requireValid(homes.length <= ROSTER_LENGTH_MAX, 'Cannot decode classic: too many homes');
-  for (const { name } of homes) requireLength(name, 'home', 1);
+  for (const each of [homes, relayedHomes]) {
+    requireValid(each.length <= ROSTER_LENGTH_MAX, 'Cannot decode classic: too many homes');
+    for (const { name } of each) requireLength(name, 'home', 1);
+  }
 });
 
 const NODE_FIELDS = {

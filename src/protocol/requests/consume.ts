@@ -293,6 +293,8 @@ export const resetOffset = defineRequest('resetOffset', 24, {
     queues: field(1, list(queueReset)),
     /** The queues that other broker groups own. Absent: the topic is not fixed. */
     leftOut: field(2, optional(message(leftOut))),
+    /** The broker name of a fixed topic's queues. Only a node that has asked all owners gives it. */
+    home: field(3, optional(text)),
     /** Only in the answer to a dry run. */
     ids: itemIds(41),
   }),

@@ -122,9 +122,10 @@ export const resetOffset: Handler = async ({ fields }, peer, environment) => {
     to: targetOf(wanted),
   };
   const { brokerName, gateway } = environment;
-  const { queues } = await ask(gateway, request, within(environment, peer, LIMITS.callMs));
+  const context = within(environment, peer, LIMITS.callMs);
+  const { queues, home = brokerName } = await ask(gateway, request, context);
   const rows = queues.map(
-    (each) => [{ brokerName, queueId: each.queueId, topic }, each.to] as const,
+    (each) => [{ brokerName: home, queueId: each.queueId, topic }, each.to] as const,
   );
   return { ...OK, body: queueKeyedJson('offsetTable', rows) };
 };
