@@ -144,13 +144,14 @@ test('a fixed topic keeps the name of its home, which passes to the heir of a re
   }
 });
 
-test('each other owner of a fixed topic adds a name for sends, with all queues', () => {
+test('each other owner of a fixed topic adds a name for sends, with all queues, on the machine that has fewest', () => {
   const owner = (group: string, nodeId: string, home: string, claimsLeadership = false) => {
     const { classic, ...rest } = listing(group, 0);
     const relayedHomes = [{ name: home, positions: [0] }];
     const address = `${group}-${nodeId}:10911`;
     const own = { ...classic, address, relayedHomes };
-    return { ...rest, nodeId: NodeId(nodeId), claimsLeadership, classic: own };
+    const addresses = { ...rest.addresses, raft: `${nodeId}:10912` };
+    return { ...rest, nodeId: NodeId(nodeId), addresses, claimsLeadership, classic: own };
   };
   const said = routesOf(
     owner('a', 'n1', 'b', true),
@@ -158,12 +159,16 @@ test('each other owner of a fixed topic adds a name for sends, with all queues',
     listing('b', 8, 'b'),
     owner('c', 'n1', 'b', true),
     listing('owns-none', 0),
+    owner('d', 'n1', 'b', true),
+    owner('d', 'n2', 'b'),
+    owner('d', 'n3', 'b'),
     owner('is-behind', 'n1', 'former-home'),
   );
   deepEqual(masters(said, 'pay'), [
     ['b', 'b:10911'],
     ['b.a-relay', 'a-n2:10911'],
     ['b.c-relay', 'c-n1:10911'],
+    ['b.d-relay', 'd-n3:10911'],
   ]);
   deepEqual(
     route(said, 'pay').queueDatas.map((each) => [
@@ -173,6 +178,7 @@ test('each other owner of a fixed topic adds a name for sends, with all queues',
     ]),
     [
       [6, 8, 8],
+      [2, 0, 8],
       [2, 0, 8],
       [2, 0, 8],
     ],

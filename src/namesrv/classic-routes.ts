@@ -17,6 +17,7 @@
 
 import { ownerRelayName, RELAY_SUFFIX } from '../base/broker-group-name.ts';
 import { clusterNameOf } from '../base/cluster-name.ts';
+import { machineOf } from '../base/machine.ts';
 import type { ClassicPort, Registration } from '../protocol/nodes/name-server.ts';
 import { TRACE_TOPIC } from '../protocol/reserved-topics.ts';
 import { PUNCTUAL_SILENCE_MS_MAX } from './limits.ts';
@@ -129,7 +130,9 @@ export function clusterInfo(
     clusters.set(cluster, [...(clusters.get(cluster) ?? []), name]);
   }
   const ownerRelays = groups.flatMap((group) =>
-    (group.newest.classic.relayedHomes ?? []).map(({ name }) => ownerRelay(name, group)),
+    (group.newest.classic.relayedHomes ?? []).map(({ name }) =>
+      brokerData(group, ownerRelayName(name, group.name), [relayingNodeOf(group, [])]),
+    ),
   );
   const brokers = hasRelay
     ? [...groups, ...aliases]
@@ -250,14 +253,27 @@ function ownerRelaysOf(
 ): readonly BrokerData[] {
   const home = homeOf(listing.newest, topic, 'homes');
   if (home === undefined) return [];
-  return classicGroups(said)
-    .filter(({ isRetired, newest }) => !isRetired && homeOf(newest, topic, 'relayedHomes') === home)
-    .map((owner) => ownerRelay(home, owner));
+  const named = listing.nodes.slice(0, 2);
+  const relays: BrokerData[] = [];
+  for (const owner of classicGroups(said)) {
+    if (owner.isRetired || homeOf(owner.newest, topic, 'relayedHomes') !== home) continue;
+    const node = relayingNodeOf(owner, named);
+    named.push(node);
+    relays.push(brokerData(owner, ownerRelayName(home, owner.name), [node]));
+  }
+  return relays;
 }
 
-/** A follower if there is one, because the leader is the busiest node. */
-function ownerRelay(home: string, owner: ClassicGroup): BrokerData {
-  return brokerData(owner, ownerRelayName(home, owner.name), owner.nodes.slice(0, 2).slice(-1));
+/**
+ * Prefers a follower, because the leader is the busiest node. A send with a selector is not retried, so it takes the machine
+ * with the fewest of the `named` nodes.
+ */
+function relayingNodeOf({ nodes }: ClassicGroup, named: readonly ClassicNode[]): ClassicNode {
+  const machineOfNode = ({ addresses }: ClassicNode) => machineOf(addresses.raft);
+  const nameCountOf = (node: ClassicNode) =>
+    named.filter((each) => machineOfNode(each) === machineOfNode(node)).length;
+  const followers = nodes.slice(1).filter(({ term }) => term === nodes[1]?.term);
+  return followers.sort((a, b) => nameCountOf(a) - nameCountOf(b))[0] ?? nodes[0]!; // a group has a node
 }
 
 interface BrokerData {
