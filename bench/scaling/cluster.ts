@@ -19,6 +19,9 @@ const TOPICS = [
 /** All of a cluster's sends can pile up at its slowest broker group, and the classic client gives up after 3 s. */
 const IN_FLIGHT_PER_GROUP = 128;
 
+/** V8's four helper threads would leave the main thread a fifth of the quota, and a leader would miss its heartbeats. */
+const ONE_HELPER_THREAD = '--v8-pool-size=1';
+
 export interface ScaledCluster {
   readonly groupCount: number;
   /** By node id. */
@@ -28,6 +31,7 @@ export interface ScaledCluster {
 }
 
 export async function startScaledCluster(owner: Owner, groupCount: number): Promise<ScaledCluster> {
+  process.env['NODE_OPTIONS'] = ONE_HELPER_THREAD;
   const security = { isEnforced: true, hasTls: true };
   const { groups, keyPath } = await startSecuredGroups(owner, security, groupCount, THREE_MACHINES);
   const common = ['--namesrv', groups[0].nameServer, '--credentials', keyPath, '--timeout', '30s'];
