@@ -6,12 +6,11 @@ import { Prng } from '../prng.ts';
 import { type Client, type Protocol, startClient } from './clients.ts';
 import { FAULTS, POWER_CUTS } from './faults.ts';
 import { Ledger } from './ledger.ts';
-import type { RunRecord } from './record.ts';
+import { type RunRecord, SAMPLE_MS } from './record.ts';
 import { sampleOf, writtenMibOf } from './sample.ts';
 import type { Site } from './site.ts';
 
 const PROTOCOLS: readonly Protocol[] = ['grpc', 'classic'];
-const SAMPLE_MS = 30_000;
 const WATCH_MS = 500;
 /** A killed classic consumer keeps its queue locks for a minute, and routes are renewed every 30 s. */
 const CATCH_UP_MS_MAX = 300_000;

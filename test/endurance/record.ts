@@ -3,6 +3,9 @@ import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Counts } from './ledger.ts';
 
+/** Samples are taken while the clients send. */
+export const SAMPLE_MS = 30_000;
+
 export const MEASURES = {
   memoryMib: 'Anonymous memory, MiB',
   descriptors: 'File descriptors',

@@ -15,7 +15,7 @@ import {
   svg,
   yTick,
 } from '../../src/cli/prove/report/plots.ts';
-import { type LineOf, MEASURES, type Measure, type RunRecord } from './record.ts';
+import { type LineOf, MEASURES, type Measure, type RunRecord, SAMPLE_MS } from './record.ts';
 import { RETENTION_BYTES } from './site.ts';
 
 const HOUR_MS = 3_600_000;
@@ -44,7 +44,7 @@ export function summaryOf(record: RunRecord): string {
   );
   const turns = ((ends.at(-1)?.writtenMib ?? 0) * MIB) / (2 * RETENTION_BYTES);
   return [
-    `${(endMsOf(record) / HOUR_MS).toFixed(2)} hours in ${record.all('start').length} pieces, of which ${ends.length} ended with their checks`,
+    `${((record.all('sample').length * SAMPLE_MS) / HOUR_MS).toFixed(2)} hours under load in ${record.all('start').length} pieces, of which ${ends.length} ended with their checks`,
     `${acknowledged} messages acknowledged, ${sumOf(({ counts }) => counts.failed)} sends failed`,
     `${sumOf(({ counts }) => counts.deliveredAgain)} delivered again, ${sumOf(({ counts }) => counts.deadByFaults)} became dead letters through faults`,
     `${record.all('client').length} clients replaced; the logs have held ${turns.toFixed(0)} times retention-bytes`,
