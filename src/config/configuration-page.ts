@@ -65,9 +65,8 @@ function entryOf(server: ServerSettings, key: string, line: Setting): string {
 
 ${message(line.help)} ${line.more}${line.isOfCluster ? ` ${OF_CLUSTER}` : ''}
 
-| Flag | Variable | Value | Default |
-|---|---|---|---|
-| \`${flagOf(key)}\` | \`${variableOf(server, key)}\` | ${line.value.replaceAll('|', ' or ')} | ${standardWords(line)} |
+- \`${flagOf(key)}\` or \`${variableOf(server, key)}\`: ${line.value.replaceAll('|', ' or ')}
+- Default: ${standardWords(line)}
 `;
 }
 

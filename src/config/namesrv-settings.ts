@@ -32,7 +32,7 @@ const table = {
     schema: z.boolean('must be true or false'),
     standard: true,
     help: 'give RocketMQ 4 producers a second broker name for retries',
-    more: 'With `true`, sends survive a leader failure, but producers see each queue twice. With `false` they see each queue once, and after a leader failure their sends fail until they refresh the route, by default within 30 s. Use the same value on all name servers.',
+    more: 'With `true`, sends survive a leader failure, but producers see each queue twice, and that of a fixed topic again for each further broker group. With `false` they see each queue once, and after a leader failure their sends fail until they refresh the route, by default within 30 s. Use the same value on all name servers.',
     example: 'false',
   }),
   'serve-only': setting({

@@ -58,6 +58,7 @@ function sectionsOf(
   path: readonly string[],
   shared: readonly Option[],
 ): readonly string[] {
+  const children = childrenOf(command);
   const own = sharedOptionsOf(command);
   const isShared = textOf(own) === textOf(shared);
   for (const option of isShared ? own : []) option.hideHelp();
@@ -66,7 +67,7 @@ function sectionsOf(
     `${'#'.repeat(path.length + 1)} ${path.join(' ')}`,
     helpOf(command),
     ...(isShared ? [`Also the [${SHARED.heading.toLowerCase()}](#${anchor}).`] : []),
-    ...childrenOf(command).flatMap((child) => sectionsOf(child, [...path, child.name()], shared)),
+    ...children.flatMap((child) => sectionsOf(child, [...path, child.name()], shared)),
   ];
 }
 
@@ -93,7 +94,9 @@ function linkTo(path: readonly string[]): string {
 /** The block is marked as text, so that no test runs its examples as the commands of a page. */
 function helpOf(command: Command): string {
   let help = '';
-  command.configureHelp({ showGlobalOptions: false, helpWidth: HELP_COLUMNS });
+  // The sections of the subcommands follow.
+  const withoutList = command.parent !== null && { visibleCommands: () => [] };
+  command.configureHelp({ showGlobalOptions: false, helpWidth: HELP_COLUMNS, ...withoutList });
   command.configureOutput({
     writeOut: (text) => {
       help += text;
