@@ -180,8 +180,8 @@ test('every broker group names the home in its answer to the reset of a fixed to
   await groups.move(0, b);
   for (const each of [a, b]) await each.call({ kind: 'subscribe', group: GROUP, topics: [TOPIC] });
   const fields = { topic: TOPIC, group: GROUP, timestamp: 0, isForce: true };
-  const { body, code, remark } = await (await connect(b)).ask(REQUEST_CODE.resetOffset, fields);
-  equal(code, CODE.success, remark);
+  const { body, code } = await (await connect(b)).ask(REQUEST_CODE.resetOffset, fields);
+  equal(code, CODE.success);
   deepEqual(
     Buffer.from(body)
       .toString()

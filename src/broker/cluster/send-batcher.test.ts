@@ -87,7 +87,21 @@ function ownedElsewhere() {
   const clock = new ManualClock();
   const calls: { ids: readonly string[]; answer: () => void }[] = [];
   const queue = { spans: [], own: [], open: null, epoch: 0, owner: 'owner' };
-  const placement = { fixedCount: 4, topicId: 't', closed: [] };
+  const names = { topic: TOPIC, topicId: 't', home: 'owner' };
+  const placement = {
+    ...names,
+    fixedCount: 4,
+    orderedCount: 0,
+    spans: [],
+    closed: [],
+    stopped: [],
+  };
+  const ask = async (_: string, request: SendDraftsRequest) => {
+    const ids = idsIn(request);
+    await new Promise<void>((answer) => calls.push({ ids, answer }));
+    const outcomes = ids.map(() => ({ receipts: [RECEIPT], message: '', number: 0 }));
+    return { kind: 'draftsSent', receipts: NO_RECEIPTS, outcomes };
+  };
   const batcher = new SendBatcher({
     groupId: 'entry',
     clock,
@@ -97,12 +111,7 @@ function ownedElsewhere() {
     storesHere: () => true,
     locate: async () => 'entry',
     featureLevel: () => LEVEL_OF.shortSends,
-    ask: async (_, request) => {
-      const ids = idsIn(request);
-      await new Promise<void>((answer) => calls.push({ ids, answer }));
-      const outcomes = ids.map(() => ({ receipts: [RECEIPT], message: '', number: 0 }));
-      return { kind: 'draftsSent', receipts: NO_RECEIPTS, outcomes };
-    },
+    ask: ask as AskGroup,
     onRefusal: () => {},
   });
   const send = (number: number, queueId: number, topic = TOPIC) => {

@@ -160,9 +160,10 @@ test('a poll ends at the leader when its caller gives up, and all do when the st
 });
 
 test('a call to another broker group ends at its deadline or by its caller, and the next one is answered', async (t) => {
-  const { port } = await listen(t, (call) =>
-    call.request.messages[0].messageId === 'stalls' ? new Promise(() => {}) : echo(call),
-  );
+  const { port } = await listen(t, async (call) => {
+    const reply = await echo(call);
+    return textOf(reply) === 'stalls' ? new Promise<never>(() => {}) : reply;
+  });
   const client = connectOtherGroup(`127.0.0.1:${port}`);
   t.after(() => client.close());
   await rejects(client.call({ ...aSend('stalls'), remainingMs: 20 }, never), {

@@ -97,7 +97,7 @@ function requestTables(): readonly Generated[] {
   const rows = [...structures].map(([name, fields]) => `| *${name}* | ${fields} |`).sort();
   const lines = ['| Name | Fields |', '|---|---|', ...rows];
   return [
-    ...whole.map((each, at) => ({ ...each, lines: texts[at].split('\n') })),
+    ...whole.map((each, at) => ({ ...each, lines: texts[at]!.split('\n') })),
     { page: 'docs/format/requests.md', name: 'shared structures', lines },
   ];
 }
