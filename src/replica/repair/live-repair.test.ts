@@ -12,7 +12,12 @@ import { headerCrcOf } from '../../protocol/log/entry-codec.ts';
 import { EntriesGone, type StoredEntry } from '../../store/log/commit-log.ts';
 import { DamagedEntries } from '../../store/log/log-repairs.ts';
 import { standardStoreRules } from '../../store/log/store-rules.ts';
-import { FIRST_ASK_MS_MAX, LIVE_REPAIR_PAUSE_MS_MAX, READ_WAITS_FOR_REPAIR_MS } from './limits.ts';
+import {
+  FIRST_ASK_MS_MAX,
+  LASTING_TURN_MS,
+  LIVE_REPAIR_PAUSE_MS_MAX,
+  READ_WAITS_FOR_REPAIR_MS,
+} from './limits.ts';
 
 const VICTIM = LogIndex(5);
 
@@ -187,6 +192,30 @@ test('damage that no member can supply is never served, is reported once, and is
   assert.match(own.repair.status.damage ?? '', /^entry 5 in .* Not repaired: n2: /);
   lacking.answer = answer;
   await logs.clock.advanceSettling(LIVE_REPAIR_PAUSE_MS_MAX);
+  assertWhole(logs, own, right);
+});
+
+test('many blocks with lasting damage take turns, and are all repaired soon after the first', async () => {
+  const segmentCount = 30;
+  const logs = await RepairingLogs.opened({ segmentCount: segmentCount + 1, memberCount: 2 });
+  const [own, other] = [logs.at(0), logs.at(1)];
+  const right = logs.bytesOf(own);
+  const { answer } = other;
+  let askedCount = 0;
+  other.answer = async (range) => {
+    askedCount++;
+    return { ...(await answer(range))!, entries: [] };
+  };
+  for (let at = 0; at < segmentCount; at++) logs.flip(own, at * logs.segmentSizeBytes + 5_000);
+  await logs.scrub(own);
+  assert.equal(own.repair.status.blockCount, segmentCount);
+  const turnCount = 2 * segmentCount;
+  await logs.clock.advanceSettling(2 * LIVE_REPAIR_PAUSE_MS_MAX);
+  askedCount = 0;
+  await logs.clock.advanceSettling(turnCount * LASTING_TURN_MS);
+  assert.ok(askedCount >= segmentCount && askedCount <= turnCount, `${askedCount} attempts`);
+  other.answer = answer;
+  await logs.clock.advanceSettling(LASTING_TURN_MS);
   assertWhole(logs, own, right);
 });
 

@@ -27,6 +27,7 @@ import type { GroupMember } from '../replica.ts';
 import {
   DAMAGED_BLOCKS_MAX,
   FIRST_ASK_MS_MAX,
+  LASTING_TURN_MS,
   LIVE_REPAIR_PAUSE_MS_MAX,
   READ_WAITS_FOR_REPAIR_MS,
   REPAIR_PAUSE_MS_MIN,
@@ -196,7 +197,7 @@ export class LiveRepair {
   }
 
   async #attempt(block: PhysicalOffset, damaged: DamagedBlock): Promise<void> {
-    const { clock, onEvent } = this.#options;
+    const { onEvent } = this.#options;
     damaged.isReportedAgain = false;
     const { restored, left } = await this.#restore(block, damaged.attemptCount === 0);
     if (this.#stopping.signal.aborted) return;
@@ -205,21 +206,32 @@ export class LiveRepair {
       this.#blocks.delete(block);
       this.#finishedCount++;
       damaged.over.abort();
+      if (damaged.attemptCount > 0) this.#bringNextForward();
       if (damaged.isReportedAgain) this.#list(block, null);
       return;
     }
-    const pauseMs = Math.min(
-      REPAIR_PAUSE_MS_MIN * 2 ** damaged.attemptCount,
-      LIVE_REPAIR_PAUSE_MS_MAX,
-    );
-    damaged.attemptCount += 1;
-    damaged.dueAtMs = clock.monotonicMs() + pauseMs;
+    damaged.dueAtMs = this.#dueAfter(damaged.attemptCount++);
     const damage = damageText(left.damage);
     const text = `${damage}. Not repaired: ${left.why.join('; ')}`;
     if (text !== damaged.text) onEvent({ kind: 'damageStays', damage, why: left.why });
     damaged.text = text;
     if (left.needsRestart)
       this.#onRestartNeeded(new DamagedEntries(new CorruptionError(damage), block));
+  }
+
+  /** Blocks with lasting damage take turns. Otherwise a hundred of them would keep every member busy. */
+  #dueAfter(earlierCount: number): number {
+    const nowMs = this.#options.clock.monotonicMs();
+    const pauseMs = REPAIR_PAUSE_MS_MIN * 2 ** earlierCount;
+    if (pauseMs < LIVE_REPAIR_PAUSE_MS_MAX) return nowMs + pauseMs;
+    const turnsMs = [...this.#blocks.values()].map(({ dueAtMs }) => dueAtMs + LASTING_TURN_MS);
+    return Math.max(nowMs + LIVE_REPAIR_PAUSE_MS_MAX, ...turnsMs);
+  }
+
+  /** What helped with one block after a failed attempt may help with the next. */
+  #bringNextForward(): void {
+    const [next] = [...this.#blocks.values()].sort((a, b) => a.dueAtMs - b.dueAtMs);
+    if (next !== undefined) next.dueAtMs = this.#options.clock.monotonicMs();
   }
 
   #restore(block: PhysicalOffset, isFirst: boolean): Promise<Restoration> {
