@@ -18,6 +18,11 @@ export const SCRUB_TIMES_SIZE_BYTES_MAX = 16 * MIB;
 export const SCRUB_READ_SIZE_BYTES = 512 * KIB;
 /** One read for a checkpoint. Hashing it blocks the event loop for about a millisecond. */
 export const DIGEST_READ_SIZE_BYTES = MIB;
+/**
+ * After hashing one read, a digest rests at least this many times as long. Under a small CPU quota, a rate in bytes alone lets it
+ * take most of the thread, and a leader misses its heartbeats.
+ */
+export const DIGEST_REST_FACTOR = 15;
 /** Entries of one read: bounds the work of one turn of the event loop. */
 export const SCRUB_READ_ENTRIES_MAX = 4096;
 

@@ -4,7 +4,7 @@ import { LogIndex } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { pause } from '../../../io/pause.ts';
 import type { LogDamage, LogOnDisk } from '../log-on-disk.ts';
-import { DIGEST_READ_SIZE_BYTES } from './limits.ts';
+import { DIGEST_READ_SIZE_BYTES, DIGEST_REST_FACTOR } from './limits.ts';
 
 export interface RangeRead {
   readonly from: LogIndex;
@@ -32,9 +32,11 @@ export async function rangeDigest(
     const outcome = await log.check(next, to, reused.length, reused);
     if (outcome.kind === 'damaged') return { kind: 'damaged', damages: outcome.damages };
     if (outcome.kind === 'gone') return outcome;
+    const startMs = clock.monotonicMs();
     for (const entry of outcome.entries) hash.update(entry);
+    const restMs = DIGEST_REST_FACTOR * (clock.monotonicMs() - startMs);
     next = LogIndex(outcome.lastIndex + 1);
-    const waitMs = (outcome.sizeBytes * 1_000) / bytesPerSecondMax;
+    const waitMs = Math.max(restMs, (outcome.sizeBytes * 1_000) / bytesPerSecondMax);
     if (next <= to && !(await pause(clock, waitMs, signal))) return { kind: 'gone' };
   }
   return { kind: 'digest', digest: hash.digest('hex') };
