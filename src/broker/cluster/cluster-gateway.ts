@@ -52,6 +52,7 @@ import { KnownEnds, needsEnds } from './known-ends.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { isMisrouted } from './outdated-layouts.ts';
 import { orderHomeUnknown } from './placement.ts';
+import { PollTurns } from './poll-turns.ts';
 import { goesByQueue, type QueueRouterOptions, routeByQueue } from './queue-router.ts';
 import { type AskOwn, Router } from './router.ts';
 import { SendBatcher } from './send-batcher.ts';
@@ -80,12 +81,13 @@ export class ClusterGateway implements Gateway {
   readonly #sends: SendBatcher;
   readonly #acks: JointAcks;
   readonly #ends = new KnownEnds(() => this.logEnd());
-  #pollCount = 0;
+  readonly #pollTurns: PollTurns;
   /** All requests with an unknown issuer share one lookup at a time. */
   #issuerLookup: Promise<boolean> | null = null;
 
   constructor(options: ClusterGatewayOptions) {
     this.#options = options;
+    this.#pollTurns = new PollTurns(options.groupId);
     const { clock, groupId, others, own, soon = queueMicrotask, onRefusal = () => {} } = options;
     this.#sends = new SendBatcher({
       groupId,
@@ -372,13 +374,12 @@ export class ClusterGateway implements Gateway {
 
   #router(askOwn: AskOwn): Router {
     const { own, ...options } = this.#options;
-    const nextTurn = (): number => this.#pollCount++;
     return new Router(
       {
         ...options,
         local: own.local,
         listed: own.listed,
-        nextTurn,
+        pollTurns: this.#pollTurns,
         layout: (topic) => own.layout(topic),
       },
       askOwn,

@@ -16,13 +16,13 @@ import {
 import { OTHER_GROUPS } from '../common/limits/cluster.ts';
 import { withNewerEnds } from '../common/log-ends.ts';
 import { type HolderOptions, pollableGroups } from './holders.ts';
+import type { PollTurns } from './poll-turns.ts';
 
 type Received = AnswerTo<ReceiveRequest>;
 
 export interface PollOptions extends HolderOptions {
   readonly clock: Clock;
-  /** Counts polls, so that each begins with a different broker group. */
-  readonly nextTurn: () => number;
+  readonly pollTurns: PollTurns;
   readonly local: Pick<LocalView<TopicDescription>, 'topic'>;
   readonly ask: (group: string, request: ReceiveRequest, context: CallContext) => Promise<Received>;
 }
@@ -39,21 +39,19 @@ export async function pollHolders(
   request: ReceiveRequest,
   context: CallContext,
 ): Promise<Received> {
-  const { ask, clock, groupId, layout, local, nextTurn } = options;
+  const { ask, clock, groupId, layout, local, pollTurns } = options;
   const { topic } = request;
   if (isForThisGroup(options, request)) return ask(groupId, request, context);
   let holders = await pollableGroups(options, topic, local.topic(topic));
   if (holders.length < 2 && layout(topic) === null)
     return ask(holders[0] ?? groupId, request, context);
-  const turn = nextTurn();
-  const attemptId = request.attemptId || `${groupId}.${clock.wallMs()}.${turn}`;
+  const turn = pollTurns.next(request);
+  const attemptId = request.attemptId || `${groupId}.${clock.wallMs()}.${turn.pollNumber}`;
   const endMs = Math.min(clock.monotonicMs() + request.waitMs, context.deadlineAtMonotonicMs);
   let logEnds: readonly LogEnd[] = [];
   const withEnds = (found: Received) => (logEnds.length === 0 ? found : { ...found, logEnds });
   for (let isFirst = true; ; isFirst = false) {
-    const firstAt = turn % Math.max(1, holders.length);
-    const inTurn =
-      holders.length === 0 ? [groupId] : [...holders.slice(firstAt), ...holders.slice(0, firstAt)];
+    const inTurn = holders.length === 0 ? [groupId] : turn.order(holders);
     const eachMs = isFirst ? 0 : OTHER_GROUPS.pollMs;
     const waitMs = inTurn.length === 1 ? OTHER_GROUPS.lonePollMs : eachMs;
     const roundAtMs = clock.monotonicMs();
@@ -65,6 +63,7 @@ export async function pollHolders(
       const found = await (inTurn.length === 1
         ? ask(brokerGroup, poll, context)
         : pollOne(options, brokerGroup, poll, context));
+      turn.onAnswer(brokerGroup, found instanceof BrokerError ? 0 : found.messages.length);
       if (found instanceof BrokerError) {
         failures.push(found);
         continue;

@@ -15,6 +15,8 @@ import {
   type ReceiveRequest,
   type TopicRoute,
 } from '../common/broker-api.ts';
+import { OTHER_GROUPS } from '../common/limits/cluster.ts';
+import { PollTurns } from './poll-turns.ts';
 import { Router } from './router.ts';
 
 const TOPIC = 'orders';
@@ -31,7 +33,6 @@ async function aCluster(holders: readonly string[] = NAMES) {
   for (const groupId of NAMES) groups.set(groupId, await WatchedGateway.open({ clock, groupId }));
   const groupOf = (name: string): WatchedGateway => groups.get(name) as WatchedGateway;
   for (const name of holders) await groupOf(name).addTopic(TOPIC, 2);
-  let turn = 0;
   const acceptors = NAMES.map((groupId): Pick<BrokerGateway, 'call' | 'makeTopic'> => {
     const names = NAMES.filter((name) => name !== groupId);
     const routeOf = (group: string, topic: string): TopicRoute => {
@@ -51,7 +52,7 @@ async function aCluster(holders: readonly string[] = NAMES) {
       local: { ...own.local, nodeId: NodeId('n1') },
       others,
       clock,
-      nextTurn: () => turn++,
+      pollTurns: new PollTurns(groupId),
       layout: () => null,
       listed: () => null,
     };
@@ -185,4 +186,37 @@ test('a push consumer, which polls every node, is served by the group of the nod
     NAMES.map((name) => groupOf(name).requests('receive').length),
     [1, 0, 0],
   );
+});
+
+/** Each group has a backlog; a message's id begins with the name of its group. */
+async function aBacklog(countOf: (name: string) => number) {
+  const { at } = await aCluster();
+  for (const [node, name] of NAMES.entries()) {
+    const messages = Array.from({ length: countOf(name) }, (_, i) => aMessage(`${name}${i}`));
+    for (const message of messages)
+      await ask(at(node), { kind: 'send', messages: [message] }, CONTEXT);
+  }
+  return async (group = 'g') =>
+    (await ask(at(0), { ...poll, group }, CONTEXT)).messages[0]?.messageId[0];
+}
+
+test('polls stay in the group of their node while it fills whole batches, and still reach the others', async () => {
+  const next = await aBacklog(() => 120);
+  const round = `${'a'.repeat(1 + OTHER_GROUPS.pollStaysMax)}bc`;
+  let sources = '';
+  while (sources.length < 2 * round.length) sources += await next();
+  equal(sources, round + round);
+});
+
+test('after a batch that is not full, the groups take turns again', async () => {
+  const next = await aBacklog((name) => (name === 'a' ? 4 : 30));
+  deepEqual([await next(), await next(), await next(), await next()], ['a', 'a', 'b', 'c']);
+});
+
+test('consumer groups that poll in step each reach every broker group', async () => {
+  const next = await aBacklog(() => 120);
+  const sources = { g: new Set(), h: new Set(), i: new Set() };
+  for (let i = 0; i < OTHER_GROUPS.pollStaysMax + NAMES.length; i++)
+    for (const [group, seen] of Object.entries(sources)) seen.add(await next(group));
+  for (const seen of Object.values(sources)) deepEqual(seen, new Set(NAMES));
 });

@@ -26,6 +26,7 @@ import { passedOn, withStoringGroup } from './forwarded-sends.ts';
 import type { Gateway } from './gateway.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { Placement, type PlacementOptions } from './placement.ts';
+import type { PollTurns } from './poll-turns.ts';
 import { type PollOptions, pollHolders } from './polls.ts';
 import { deliverReply } from './replies.ts';
 
@@ -36,8 +37,7 @@ export interface RouterOptions extends PlacementOptions, Numbering {
   readonly local: Gateway['local'];
   readonly others: Pick<OtherGroups, 'names' | 'ask' | 'routes' | 'forget'>;
   readonly clock: Clock;
-  /** Counts polls, so that each begins with a different broker group. */
-  readonly nextTurn: () => number;
+  readonly pollTurns: PollTurns;
 }
 
 export class Router {

@@ -1,0 +1,53 @@
+/**
+ * Chooses the broker group with which a poll begins. The groups take turns, so that a client which polls one node reaches all.
+ * But a poll that another group answers crosses to it, and so does each acknowledgement. So while this node's group fills whole
+ * batches, most polls stay.
+ */
+import { LruCache } from '../../base/lru-cache.ts';
+import type { ReceiveRequest } from '../common/broker-api.ts';
+import { OTHER_GROUPS } from '../common/limits/cluster.ts';
+
+export interface PollTurn {
+  /** Differs for each poll of this process. */
+  readonly pollNumber: number;
+  /** The broker groups in the order in which to ask them. */
+  order(holders: readonly string[]): readonly string[];
+  onAnswer(brokerGroup: string, messageCount: number): void;
+}
+
+export class PollTurns {
+  readonly #groupId: string;
+  /** By consumer group and topic. */
+  readonly #states = new LruCache<string, { turn: number; staysLeft: number }>(
+    OTHER_GROUPS.pollTurnsMax,
+  );
+  #pollCount = 0;
+
+  constructor(groupId: string) {
+    this.#groupId = groupId;
+  }
+
+  next({ group, topic, batchSize }: ReceiveRequest): PollTurn {
+    const pollNumber = this.#pollCount++;
+    const key = `${group} ${topic}`;
+    const state = this.#states.get(key) ?? { turn: pollNumber, staysLeft: 0 };
+    this.#states.set(key, state);
+    const isStaying = state.staysLeft > 0;
+    const { turn } = state;
+    if (isStaying) state.staysLeft -= 1;
+    else state.turn += 1;
+    return {
+      pollNumber,
+      order: (holders) => {
+        const ownAt = isStaying ? holders.indexOf(this.#groupId) : -1;
+        const firstAt = ownAt >= 0 ? ownAt : turn % holders.length;
+        return [...holders.slice(firstAt), ...holders.slice(0, firstAt)];
+      },
+      onAnswer: (brokerGroup, messageCount) => {
+        if (brokerGroup !== this.#groupId) return;
+        if (messageCount < batchSize) state.staysLeft = 0;
+        else if (!isStaying) state.staysLeft = OTHER_GROUPS.pollStaysMax;
+      },
+    };
+  }
+}
