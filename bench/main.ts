@@ -28,10 +28,10 @@ const command = new Command('npm run bench --')
     listOf(SYSTEM_NAMES),
   )
   .option('--stages <stages>', `of ${STAGES}`, listOf(STAGES))
-  .option('--rounds <count>', 'measured rounds', count, 5)
+  .option('--rounds <count>', 'measured rounds', count, 11)
   .option(
     '--seconds <seconds>',
-    'the length of a round (default: 2, or 6 with --scaling)',
+    'the length of a round (default: 2, or 4 with --scaling)',
     positive,
   )
   .option('--warm-up <count>', 'messages for each system before it is measured', count, 200_000)
@@ -60,7 +60,7 @@ if (options.write && [options.only, options.stages, options.scaling].some(Array.
 
 progress(`load average ${loadavg()[0]?.toFixed(2)}`);
 // Under a quota, one garbage collection can take a second.
-const defaultSeconds = options.scaling === undefined ? 2 : 6;
+const defaultSeconds = options.scaling === undefined ? 2 : 4;
 const rounds = {
   roundCount: options.rounds,
   seconds: options.seconds ?? defaultSeconds,

@@ -15,8 +15,8 @@ export type Stage = (typeof STAGES)[number];
 const BACKLOG_PER_ROUND_SECOND = 10_000;
 /** About what the gRPC client receives on two slow cores, and less than it sends there. */
 const RECEIVED_PER_SECOND = 2_500;
-const PACED_WARM_UP_SECONDS = 16;
-const IDLE_ROUND_COUNT = 8;
+const PACED_WARM_UP_SHARE = 0.15;
+const IDLE_ROUND_COUNT = 15;
 
 export interface Plan {
   readonly roundCount: number;
@@ -61,17 +61,17 @@ export class Comparison {
   }
 
   async latency(): Promise<void> {
-    const { seconds, pacedPerSecond } = this.#plan;
+    const { seconds, pacedPerSecond, warmUpCount } = this.#plan;
     const turns = turnsOf(this.#systems, 'paced', (load) => load.pace(pacedPerSecond, seconds));
-    await this.#measure(turns, PACED_WARM_UP_SECONDS * pacedPerSecond);
+    await this.#measure(turns, PACED_WARM_UP_SHARE * warmUpCount);
   }
 
   /** All systems at once. */
   async idle(): Promise<void> {
     const seconds = IDLE_ROUND_COUNT * this.#plan.seconds;
     const read = ({ pids }: System) => pids.reduce((sum, pid) => sum + cpuSecondsOf(pid), 0);
-    // Compilers and collectors finish the work of the stage before.
-    await delay(2 * this.#plan.seconds * 1000);
+    // Compilers and collectors finish the work of the stage before. V8 shrinks an idle heap in up to three steps, 8 s apart.
+    await delay(seconds * 1000);
     const before = this.#systems.map(read);
     await delay(seconds * 1000);
     for (const [at, system] of this.#systems.entries())

@@ -107,6 +107,7 @@ export async function startJavaClient(
     const { cluster } = await ask<{ cluster: number }>('open', address);
     const cpuSeconds = () => pids.reduce((sum, pid) => sum + cpuSecondsOf(pid), 0);
     const round = async (command: string, ...words: readonly (string | number)[]) => {
+      await ask('redraw', cluster);
       const leader = await leaderPid?.();
       const leaderSeconds = () => (leader === undefined ? 0 : mainThreadCpuSecondsOf(leader));
       const [before, leaderBefore] = [cpuSeconds(), leaderSeconds()];

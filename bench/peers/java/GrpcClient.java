@@ -31,14 +31,35 @@ public final class GrpcClient implements Load.Client {
   private final ExecutorService pollers = Executors.newCachedThreadPool();
   private final String endpoints;
   private final ClientConfiguration configuration;
-  private final Producer producer;
+  private final String topic;
+  private Producer producer;
   private SimpleConsumer consumer;
 
   public GrpcClient(String endpoints, List<String> topics) throws ClientException {
     this.endpoints = endpoints;
     configuration = ClientConfiguration.newBuilder().setEndpoints(endpoints).setRequestTimeout(REQUEST_TIME)
         .setCredentialProvider(new StaticSessionCredentialsProvider(Load.user, Load.secret)).build();
-    producer = provider.newProducerBuilder().setClientConfiguration(configuration).setTopics(topics.get(0)).build();
+    topic = topics.get(0);
+    producer = newProducer();
+  }
+
+  private Producer newProducer() throws ClientException {
+    return provider.newProducerBuilder().setClientConfiguration(configuration).setTopics(topic).build();
+  }
+
+  private SimpleConsumer newConsumer() throws ClientException {
+    return provider.newSimpleConsumerBuilder().setClientConfiguration(configuration).setConsumerGroup(Load.TOPIC)
+        .setAwaitDuration(POLL_TIME).setSubscriptionExpressions(Map.of(Load.TOPIC, FilterExpression.SUB_ALL)).build();
+  }
+
+  /** Each entry of a route has two addresses. The client keeps its choice, which gives the leader none, a third or two thirds of its calls. */
+  @Override
+  public void redraw() throws Exception {
+    producer.close();
+    producer = newProducer();
+    if (consumer == null) return;
+    consumer.close();
+    consumer = newConsumer();
   }
 
   @Override
@@ -66,10 +87,7 @@ public final class GrpcClient implements Load.Client {
   /** Each thread waits for the acknowledgements of its batch before it polls again. */
   @Override
   public int receive(int count, int pollerCount) throws Exception {
-    if (consumer == null) {
-      consumer = provider.newSimpleConsumerBuilder().setClientConfiguration(configuration).setConsumerGroup(Load.TOPIC)
-          .setAwaitDuration(POLL_TIME).setSubscriptionExpressions(Map.of(Load.TOPIC, FilterExpression.SUB_ALL)).build();
-    }
+    if (consumer == null) consumer = newConsumer();
     AtomicInteger receivedCount = new AtomicInteger();
     Callable<Void> poller = () -> {
       while (receivedCount.get() < count) {

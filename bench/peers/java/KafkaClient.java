@@ -80,17 +80,18 @@ public final class KafkaClient implements Load.Client {
 
   /** One consumer goes back for each reading, because a new one would need a handshake and seconds to join its group. */
   @Override
-  public void readBacklog(int count) {
+  public void readBacklog(Load.Reading reading) throws InterruptedException {
     if (backlogConsumer == null) {
       backlogConsumer = consumerOf(Load.BACKLOG_TOPIC);
       backlogConsumer.assign(IntStream.range(0, Load.QUEUE_COUNT).mapToObj(id -> new TopicPartition(nameOf(Load.BACKLOG_TOPIC), id)).toList());
     }
     backlogConsumer.seekToBeginning(backlogConsumer.assignment());
-    for (int missing = count; missing > 0; ) {
-      int polled = backlogConsumer.poll(POLL_TIME).count();
-      if (polled == 0) throw new IllegalStateException(missing + " messages did not come");
-      missing -= polled;
+    while (reading.missingCount() > 0) {
+      var records = backlogConsumer.poll(POLL_TIME);
+      if (records.isEmpty()) throw new IllegalStateException(reading.missingCount() + " messages did not come");
+      records.forEach(record -> reading.onMessage());
     }
+    reading.awaitEnd();
   }
 
   private KafkaConsumer<String, byte[]> consumerOf(String topic) {

@@ -27,7 +27,7 @@ import java.util.stream.IntStream;
  * JSON. {@code open ADDRESS} connects to a cluster; the other commands name a cluster by its position among those:
  * {@code send CLUSTER SHAPE IN_FLIGHT SECONDS}, {@code receive CLUSTER COUNT POLLERS}, {@code pace CLUSTER PER_SECOND SECONDS},
  * {@code fill CLUSTER COUNT IN_FLIGHT} before {@code backlog CLUSTER SECONDS}, and {@code widen CLUSTER PRODUCERS TOPICS} before
- * sends of the shape {@code wide}.
+ * sends of the shape {@code wide}. {@code redraw CLUSTER} precedes each round.
  */
 public final class Load {
   static final String TOPIC = "bench";
@@ -59,6 +59,9 @@ public final class Load {
     /** Opens another producer with its own connections, for some of this client's topics. */
     Client another(List<String> topics) throws Exception;
 
+    /** Lets a client that picks its nodes at random pick again, so that one draw does not decide a whole run. */
+    default void redraw() throws Exception {}
+
     /** Calls back with null when the message is acknowledged. */
     void send(Outgoing message, Consumer<Throwable> done) throws Exception;
 
@@ -74,9 +77,34 @@ public final class Load {
       throw new UnsupportedOperationException("Only the gRPC client receives");
     }
 
-    /** Consumes all {@code count} messages of {@link #BACKLOG_TOPIC}, and records its progress as the client does by default. */
-    default void readBacklog(int count) throws Exception {
+    /** Consumes all messages of {@link #BACKLOG_TOPIC}, and records its progress as the client does by default. */
+    default void readBacklog(Reading reading) throws Exception {
       throw new UnsupportedOperationException("The gRPC client uses receive");
+    }
+  }
+
+  /** One pass through the backlog. Its time runs from the first message to the last, so it leaves out a consumer's start and end. */
+  static final class Reading {
+    private final CountDownLatch missing;
+    private volatile long firstAtNs;
+    private long elapsedNs;
+
+    private Reading(int count) {
+      missing = new CountDownLatch(count);
+    }
+
+    void onMessage() {
+      if (firstAtNs == 0) firstAtNs = System.nanoTime();
+      missing.countDown();
+    }
+
+    long missingCount() {
+      return missing.getCount();
+    }
+
+    void awaitEnd() throws InterruptedException {
+      if (!missing.await(WAIT_SECONDS_MAX, TimeUnit.SECONDS)) throw new IllegalStateException(missingCount() + " messages did not come");
+      elapsedNs = System.nanoTime() - firstAtNs;
     }
   }
 
@@ -93,8 +121,8 @@ public final class Load {
   private final Set<Long> awaitedNs = ConcurrentHashMap.newKeySet();
   private volatile boolean hasConsumed;
   private long keyCount;
-  /** Until the last send began. After that, only the slowest broker group is still at work. */
-  private double sentPerSecond;
+  /** Set by the commands whose start or end must not count. */
+  private double steadyPerSecond;
   private Client backlogClient;
   private int backlogCount;
 
@@ -136,6 +164,7 @@ public final class Load {
     if (words[0].equals("pace") && !hasConsumed) startConsumer();
     latenciesNs.clear();
     refusedCount.set(0);
+    steadyPerSecond = 0;
     long startNs = System.nanoTime();
     int count = switch (words[0]) {
       case "send" -> send(lanesOf(words[2]), words[2], Integer.parseInt(words[3]), during(words[4]));
@@ -143,10 +172,14 @@ public final class Load {
       case "backlog" -> readBacklog(during(words[2]));
       case "widen" -> widen(Integer.parseInt(words[2]), Integer.parseInt(words[3]));
       case "receive" -> client.receive(Integer.parseInt(words[2]), Integer.parseInt(words[3]));
+      case "redraw" -> {
+        client.redraw();
+        yield 0;
+      }
       case "pace" -> pace(Integer.parseInt(words[2]), Double.parseDouble(words[3]));
       default -> throw new IllegalArgumentException(words[0]);
     };
-    double perSecond = words[0].equals("send") ? sentPerSecond : (double) count * NS_PER_SECOND / (System.nanoTime() - startNs);
+    double perSecond = steadyPerSecond > 0 ? steadyPerSecond : (double) count * NS_PER_SECOND / (System.nanoTime() - startNs);
     Collections.sort(latenciesNs);
     return String.format(Locale.ROOT,
         "{\"messages\":%d,\"refused\":%d,\"messagesPerSecond\":%f,\"p50Ms\":%f,\"p99Ms\":%f,\"p999Ms\":%f}",
@@ -172,10 +205,14 @@ public final class Load {
 
   private int readBacklog(BooleanSupplier goesOn) throws Exception {
     int count = 0;
+    long elapsedNs = 0;
     do {
-      backlogClient.readBacklog(backlogCount);
+      Reading reading = new Reading(backlogCount);
+      backlogClient.readBacklog(reading);
       count += backlogCount;
+      elapsedNs += reading.elapsedNs;
     } while (goesOn.getAsBoolean());
+    steadyPerSecond = (double) count * NS_PER_SECOND / elapsedNs;
     return count;
   }
 
@@ -218,7 +255,8 @@ public final class Load {
       if (size == 1) sendOne(lane.client(), batch.get(0), done);
       else lane.client().send(batch, done);
     }
-    sentPerSecond = (double) size * latenciesNs.size() * NS_PER_SECOND / (System.nanoTime() - startNs);
+    // From here on, only the slowest broker group is still at work.
+    steadyPerSecond = (double) size * latenciesNs.size() * NS_PER_SECOND / (System.nanoTime() - startNs);
     acquire(free, inFlight);
     return size * latenciesNs.size();
   }
@@ -278,10 +316,6 @@ public final class Load {
 
   private static void acquire(Semaphore free, int count) throws InterruptedException {
     if (!free.tryAcquire(count, WAIT_SECONDS_MAX, TimeUnit.SECONDS)) throw new IllegalStateException("A send got no answer");
-  }
-
-  static void awaitAll(CountDownLatch missing) throws InterruptedException {
-    if (!missing.await(WAIT_SECONDS_MAX, TimeUnit.SECONDS)) throw new IllegalStateException(missing.getCount() + " messages did not come");
   }
 
   private static long deadlineNs() {

@@ -11,7 +11,6 @@ import io.nats.client.api.StreamConfiguration;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
 import java.util.function.Consumer;
 
 /**
@@ -58,11 +57,10 @@ public final class NatsClient implements Load.Client {
 
   /** Each reading has a new durable consumer. */
   @Override
-  public void readBacklog(int count) throws Exception {
-    CountDownLatch missing = new CountDownLatch(count);
+  public void readBacklog(Load.Reading reading) throws Exception {
     String name = Load.BACKLOG_TOPIC + backlogReadCount++;
-    var consumer = consume(Load.BACKLOG_TOPIC, ConsumerConfiguration.builder().durable(name).build(), body -> missing.countDown());
-    Load.awaitAll(missing);
+    var consumer = consume(Load.BACKLOG_TOPIC, ConsumerConfiguration.builder().durable(name).build(), body -> reading.onMessage());
+    reading.awaitEnd();
     consumer.close();
     connection.jetStreamManagement().deleteConsumer(Load.BACKLOG_TOPIC, name);
   }

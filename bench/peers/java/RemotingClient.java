@@ -1,6 +1,5 @@
 import java.nio.ByteBuffer;
 import java.util.List;
-import java.util.concurrent.CountDownLatch;
 import java.util.function.Consumer;
 import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
@@ -79,12 +78,11 @@ public final class RemotingClient implements Load.Client {
 
   /** Each reading has a new consumer group. It uses the producer's connections, so that no handshake is measured. */
   @Override
-  public void readBacklog(int count) throws Exception {
-    CountDownLatch missing = new CountDownLatch(count);
-    var consumer = pushConsumer(Load.BACKLOG_TOPIC, Load.BACKLOG_TOPIC + backlogReadCount++, body -> missing.countDown());
+  public void readBacklog(Load.Reading reading) throws Exception {
+    var consumer = pushConsumer(Load.BACKLOG_TOPIC, Load.BACKLOG_TOPIC + backlogReadCount++, body -> reading.onMessage());
     consumer.setInstanceName(producer.getInstanceName());
     consumer.start();
-    Load.awaitAll(missing);
+    reading.awaitEnd();
     consumer.shutdown();
   }
 
