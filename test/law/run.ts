@@ -47,8 +47,11 @@ const DRAIN_MS_MAX = 600_000;
 const DRAIN_MS_MIN = 40_000;
 /** Longer than the delays of a small world, and than the time between two checks of a transaction. */
 const SMALL_DRAIN_MS_MIN = 12_000;
-/** Several times what a run needs. */
-const EVENTS_MAX = { one: 100_000, several: 400_000 };
+/**
+ * Several times what a run needs. While broker groups disagree about which of them takes a topic's messages, the paced
+ * repetitions of sends make 4,000 events a second, and such a run can have over 400,000.
+ */
+const EVENTS_MAX = { one: 100_000, several: 1_000_000 };
 const REPLICA_EVENTS_FACTOR = 5;
 /** No small world gets there. */
 const SMALL_CALM_MS = 3_600_000;
