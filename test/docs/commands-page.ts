@@ -63,9 +63,13 @@ function sectionsOf(
   const isShared = textOf(own) === textOf(shared);
   for (const option of isShared ? own : []) option.hideHelp();
   const anchor = SHARED.heading.toLowerCase().replaceAll(' ', '-');
+  const help = helpOf(command);
+  // The first table says as much.
+  const isBare =
+    children.length > 0 && help.endsWith(`[command]\n\n${command.description()}\n\`\`\``);
   return [
     `${'#'.repeat(path.length + 1)} ${path.join(' ')}`,
-    helpOf(command),
+    ...(isBare ? [] : [help]),
     ...(isShared ? [`Also the [${SHARED.heading.toLowerCase()}](#${anchor}).`] : []),
     ...children.flatMap((child) => sectionsOf(child, [...path, child.name()], shared)),
   ];
@@ -94,8 +98,8 @@ function linkTo(path: readonly string[]): string {
 /** The block is marked as text, so that no test runs its examples as the commands of a page. */
 function helpOf(command: Command): string {
   let help = '';
-  // The sections of the subcommands follow.
-  const withoutList = command.parent !== null && { visibleCommands: () => [] };
+  // The first table lists the commands.
+  const withoutList = { visibleCommands: () => [] };
   command.configureHelp({ showGlobalOptions: false, helpWidth: HELP_COLUMNS, ...withoutList });
   command.configureOutput({
     writeOut: (text) => {
