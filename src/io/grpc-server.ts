@@ -21,6 +21,9 @@ import {
 } from './certificate-identity.ts';
 import { listenUnread } from './tcp-listener.ts';
 
+/** TLS, every acceptor and HTTP/2 each wait for a connection to close. From 11 listeners on, Node.js would warn of a leak. */
+const CONNECTION_LISTENERS_MAX = 20;
+
 export interface GrpcServerOptions extends ChannelOptions {
   /** Default: every connection is HTTP/2 in plain text. */
   readonly acceptor?: ConnectionAcceptor | null;
@@ -119,7 +122,7 @@ class AcceptingServer extends Server {
   }
 
   #track(connection: Duplex): void {
-    this.#connections.add(connection);
+    this.#connections.add(connection.setMaxListeners(CONNECTION_LISTENERS_MAX));
     connection.once('close', () => this.#connections.delete(connection));
     const identity = verifiedIdentityOf(connection);
     if (identity === null || !(connection instanceof Socket)) return;

@@ -1,5 +1,5 @@
 /** A cluster secured as docs/tls.md describes, with certificates from `mq-raft cert`. The tests build on each other. */
-import { equal, match, ok, rejects } from 'node:assert/strict';
+import { doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { get } from 'node:https';
@@ -167,5 +167,9 @@ suite('a cluster with mutual TLS', { timeout: 500_000 }, () => {
     equal(await metricsStatus('old.pem'), 401);
     await cluster.kill(await cluster.leader());
     await mqRaft('send orders hello', pemOf('alice'));
+  });
+
+  test('no server has logged a warning of Node.js, such as one about too many listeners', () => {
+    for (const name of [...NODES, 'namesrv']) doesNotMatch(cluster.logOf(name), /process\.warning/);
   });
 });
