@@ -318,3 +318,22 @@ test('a consumer group that began while a broker group was silent is not fenced 
   await pull('job', 0);
   equal(await pull('next job', CHECKPOINT), 0);
 });
+
+for (const isGroupDeleted of [false, true]) {
+  const past = isGroupDeleted ? 'was deleted without its offsets' : 'had only pulled at offset 0';
+  test(`no position of a deleted topic is a checkpoint if the consumer group ${past}`, async (t) => {
+    const site = await openClassic(t);
+    await store(site);
+    const [first, paused] = [named(site, 'first'), named(site, 'paused')];
+    equal(await paused.pull(0), 1);
+    if (isGroupDeleted) await paused.save(1);
+    await site.serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
+    if (isGroupDeleted)
+      await site.serve({ kind: 'groupDelete', group: GROUP, withOffsets: false }, 'groupDeleted');
+    await elect(site);
+    await store(site);
+    await first.pull(0);
+    await first.save(0);
+    equal(await paused.pull(1), 0);
+  });
+}

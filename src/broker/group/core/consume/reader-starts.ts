@@ -108,7 +108,8 @@ export function hasTrait(state: DerivedState, group: string, topic: string, trai
 /** Whether the clustering group began to read an earlier topic of this name. */
 export function isOlderThanTopic(state: DerivedState, group: string, topic: string): boolean {
   const row = state.rows(readers).get({ group, topic, clientId: '' });
-  return row !== null && row.topicNumber !== state.topicNumber(topic);
+  if (row === null) return false;
+  return row.topicNumber !== state.topicNumber(topic) || (row.traits & TRAIT.formerTopic) !== 0;
 }
 
 /** The broadcasting members, running or not. */

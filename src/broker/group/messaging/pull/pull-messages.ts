@@ -13,7 +13,7 @@ import { CONSUME_LIMITS, LEADER_SHARES, STOPPED } from '../../../common/limits/c
 import { PULL_LIMITS as LIMITS } from '../../../common/limits/pull.ts';
 import { checkGroupName, TOOLS_GROUP } from '../../../common/names.ts';
 import type { Matcher } from '../../core/consume/matcher.ts';
-import { checkClientId } from '../../core/consume/reader-starts.ts';
+import { checkClientId, isOlderThanTopic } from '../../core/consume/reader-starts.ts';
 import { WaitingRoom } from '../../core/consume/waiting-room.ts';
 import type { GroupContext } from '../../core/context.ts';
 import type { ServeContext } from '../../core/leader/handlers.ts';
@@ -193,7 +193,7 @@ export class PullMessages {
   async #redirect(request: LocalPull, from: LocalOffset): Promise<LocalPulled | null> {
     const { replica, subscribers } = this.#context;
     const { state } = replica;
-    const { broadcaster, queueId, topic, topicNumber } = request;
+    const { broadcaster, group, queueId, topic, topicNumber } = request;
     const { min, next } = state.queueRange(topic, queueId);
     if (broadcaster !== undefined) {
       const isOfFormerTopic =
@@ -203,6 +203,10 @@ export class PullMessages {
       if (isOfFormerTopic) return this.#answer(request, 'passed', min);
       await subscribers.broadcast(broadcaster, request, from);
     }
+    // The first entry ends the former queue, and other members may return with its offsets after that.
+    const isFormer = broadcaster === undefined && state.pulling.isFormer(request);
+    if (isFormer && !isOlderThanTopic(state, group, topic))
+      await subscribers.noteReader({ group, topic, clientId: '', traits: TRAIT.formerTopic });
     this.#places.deletedTopics.requireGoneEverywhere(request);
     const { fence, newcomers } = this.#places;
     // The leader may have forgotten the member while its pull waited.

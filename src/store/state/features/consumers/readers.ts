@@ -30,6 +30,8 @@ export const TRAIT = {
   savesOffsets: 128,
   /** Before the first save, a member outside its epoch was served past the reader's offset. */
   selfPlaced: 256,
+  /** The reader has pulled a deleted topic of this name, although its row is younger than that. */
+  formerTopic: 512,
 } as const;
 
 export const readers = defineTable({
