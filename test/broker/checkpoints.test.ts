@@ -9,11 +9,18 @@ import { recoveryNote } from '../../src/store/offline/disaster-recovery/membersh
 import { setUp } from '../grpc/set-up.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { type Fixture, GROUP, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
-import { type ClassicFixture, numberIn, openClassic, openPort } from './classic-client.ts';
+import {
+  type ClassicClient,
+  type ClassicFixture,
+  numberIn,
+  openClassic,
+  openPort,
+} from './classic-client.ts';
 import { failOver } from './fork-scene.ts';
 import { openGroups } from './groups-fixture.ts';
 
 const QUEUE = { group: GROUP, topic: TOPIC, queueId: 0 } as const;
+const HEADER = { consumerGroup: GROUP, topic: TOPIC, queueId: 0 };
 const RESET = { kind: 'resetOffset', ...QUEUE, to: { kind: 'earliest' }, dryRun: false } as const;
 const ONE = { filter: { tags: [] }, countMax: 1, waitMs: 0 } as const;
 const [SAVED, CHECKPOINT, STORED_COUNT] = [2, 4, 6];
@@ -23,25 +30,27 @@ async function store(site: Fixture, count = STORED_COUNT): Promise<void> {
   for (let at = 0; at < count; at++) await site.send({});
 }
 
-/** A classic client on a new connection, before its first heartbeat. `pull` returns the offset of its next pull. */
+/** @returns the offset of the next pull */
+async function pullAt(client: ClassicClient, queueOffset: number, sysFlag: number) {
+  const answer = await client.ask(REQUEST.pullMessage, {
+    ...HEADER,
+    queueOffset,
+    maxMsgNums: 1,
+    commitOffset: 0,
+    sysFlag,
+    subscription: '*',
+    subVersion: 1,
+    suspendTimeoutMillis: 0,
+  });
+  return numberIn(answer, 'nextBeginOffset');
+}
+
+/** A classic client on a new connection, before its first heartbeat. */
 async function classic({ connect }: ClassicFixture, sysFlag: number = PULL_FLAG.lite) {
   const client = await connect();
-  const queue = { consumerGroup: GROUP, topic: TOPIC, queueId: 0 };
-  const pull = async (queueOffset: number) => {
-    const answer = await client.ask(REQUEST.pullMessage, {
-      ...queue,
-      queueOffset,
-      maxMsgNums: 1,
-      commitOffset: 0,
-      sysFlag: sysFlag | PULL_FLAG.subscription,
-      subscription: '*',
-      subVersion: 1,
-      suspendTimeoutMillis: 0,
-    });
-    return numberIn(answer, 'nextBeginOffset');
-  };
+  const pull = (at: number) => pullAt(client, at, sysFlag | PULL_FLAG.subscription);
   const seek = async (queueOffset: number) => {
-    for (const code of [REQUEST.getMinOffset, REQUEST.getMaxOffset]) await client.ask(code, queue);
+    for (const code of [REQUEST.getMinOffset, REQUEST.getMaxOffset]) await client.ask(code, HEADER);
     return pull(queueOffset);
   };
   const consumerDataSet = [{ groupName: GROUP, messageModel: 'CLUSTERING' }];
@@ -200,6 +209,22 @@ test('before the first save, a lite pull consumer keeps its position only if it 
     equal(await again.pull(1), next, name);
   }
 });
+
+const CONSUMERS = [
+  ['a push consumer', undefined, 0, 0],
+  ['a push consumer that posts its subscription', 'CONSUME_PASSIVELY', PULL_FLAG.subscription, 0],
+  ['a pull consumer', 'CONSUME_ACTIVELY', PULL_FLAG.subscription, 2],
+] as const;
+
+for (const [what, consumeType, sysFlag, next] of CONSUMERS) {
+  test(`before the first save, ${what} ${next === 0 ? 'is sent back' : 'keeps its position'}`, async (t) => {
+    const client = await (await openUnsaved(t)).connect();
+    const subscriptionDataSet = [{ topic: TOPIC, subString: '*', subVersion: 1 }];
+    const consumerDataSet = [{ groupName: GROUP, consumeType, subscriptionDataSet }];
+    await client.ask(REQUEST.heartbeat, {}, JSON.stringify({ clientID: 'back', consumerDataSet }));
+    equal(await pullAt(client, 1, sysFlag), next);
+  });
+}
 
 const LAPSES: Record<string, (site: Fixture) => Promise<void>> = {
   'an election': elect,

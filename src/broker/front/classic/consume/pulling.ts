@@ -54,6 +54,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
   const caller = memberField(group, peer, environment);
   const isSeeking = isLite && environment.members.pulls.isSeeking(peer, header);
   const isOrBecomesMember = caller.member !== undefined || !peer.heartbeat;
+  const isResuming = isLite ? !isSeeking : isFromPushConsumer(header, peer);
   const request: PullRequest = {
     kind: 'pull',
     brokerName,
@@ -74,7 +75,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
         knownCount: environment.members.pulls.knownCountOf(peer, header, queueOffset),
       }),
     ...(isSeeking && { isSeeking }),
-    ...(isLite && !isSeeking && isOrBecomesMember && { isResuming: true }),
+    ...(isResuming && isOrBecomesMember && { isResuming }),
   };
   try {
     const context = {
@@ -157,6 +158,13 @@ async function pullAsBroadcaster(
   if (pulled.topicNumber !== undefined)
     starts.pulled(peer, request, pulled.topicNumber, needsCheck);
   return pulled;
+}
+
+/** Other consumers put their subscription into each pull, and never an offset to save (RocketMQ PullSysFlag#buildSysFlag). */
+function isFromPushConsumer({ group, sysFlag }: PullHeader, { heartbeat }: Peer): boolean {
+  const flags = sysFlag & (PULL_FLAG.subscription | PULL_FLAG.commitOffset);
+  const type = heartbeat?.consumerGroups.get(group)?.said['consumeType'];
+  return flags !== PULL_FLAG.subscription || type === 'CONSUME_PASSIVELY';
 }
 
 function broadcastFields(header: PullHeader, peer: Peer, { members }: Environment) {
