@@ -46,7 +46,16 @@ export function judgeResentLetter(
     kept.some(
       ({ brokerGroup, storedMs }) => brokerGroup === copy.brokerGroup && storedMs < copy.storedMs,
     );
-  const hasDiedAgain = new Set(lostMs).size < lostMs.length || equal.some(followsKept);
+  // Delivered again after the loss, it may die while the run looks for its letter.
+  const hasDiedMeanwhile =
+    kept.length === 2 &&
+    kept.every(({ storedMs }) => storedMs >= fromMs) &&
+    ledger.readers
+      .filter(({ group }) => group === kept[0]?.group)
+      .flatMap((reader) => ledger.accountOf(reader, send).receivedMs)
+      .some((ms) => ms > Math.max(0, ...lostMs));
+  const hasDiedAgain =
+    new Set(lostMs).size < lostMs.length || equal.some(followsKept) || hasDiedMeanwhile;
   if (
     !ledger.judges(
       'a lost letter is stored once',
