@@ -29,6 +29,7 @@ export class ClassicMember {
   client: ClassicClient;
   /** null: it asks the broker first. */
   offset: number | null = null;
+  movedCount = 0;
   readonly #options: Required<MemberOptions>;
 
   constructor(client: ClassicClient, options: MemberOptions = {}) {
@@ -85,9 +86,12 @@ export class ClassicMember {
       const isMoved = answer.code === CODE.pullOffsetMoved;
       // 4.9.8 takes the new offset only after 10 s, and saves the old one until then.
       if (isMoved) await this.save();
+      if (isMoved) this.movedCount++;
+      // A broadcasting client then reads its file again.
+      if (isMoved && this.#options.messageModel === 'BROADCASTING') continue;
       this.offset = numberIn(answer, 'nextBeginOffset');
       await this.save();
-      if (isMoved && this.#options.messageModel === 'CLUSTERING') this.offset = null;
+      if (isMoved) this.offset = null;
       if (answer.code === CODE.pullNotFound) return ids;
       const { body } = answer;
       for (let at = 0; at < body.length; at += messageLayoutAt(viewOf(body), at).sizeBytes) {

@@ -2,6 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
+import { READERS } from '../../src/broker/common/limits/pull.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { formerQueues } from '../../src/store/state/features/consumers/former-queues.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
@@ -120,6 +121,42 @@ test('each broadcasting member begins the new topic at its first message', async
   await create();
   await sendMany('new', 5);
   for (const member of members) deepEqual(await member.consume(), FIVE);
+});
+
+for (const state of ['running', 'stopped']) {
+  test(`a ${state} broadcasting member skips nothing when it restarts with the old topic's offset in its file`, async (t) => {
+    const { clock, create, join, remove, sendMany } = await open(t);
+    const startAt = async (offset: number) =>
+      Object.assign(await join({ messageModel: 'BROADCASTING' }), { offset });
+    await sendMany('old', 3);
+    const first = await startAt(0);
+    await first.consume();
+    await clock.advanceSettling(1_000);
+    await remove();
+    await create();
+    await sendMany('early', 1);
+    const member = state === 'running' ? first : await startAt(3);
+    deepEqual(await member.consume(), ['early0']);
+    equal(member.movedCount, 1, 'it drops what it has of the old topic');
+    await sendMany('new', 5);
+    deepEqual(await (await startAt(3)).consume(), ['early0', ...FIVE]);
+    deepEqual(await (await startAt(2)).consume(), FIVE.slice(1), 'any other offset is its own');
+  });
+}
+
+test('a broadcasting member that rests at the offset of its stale file is not sent back', async (t) => {
+  const { clock, create, join, remove, sendMany } = await open(t);
+  await sendMany('old', 5);
+  const member = await join({ messageModel: 'BROADCASTING' });
+  await member.consume();
+  await clock.advanceSettling(1_000);
+  await remove();
+  await create();
+  await sendMany('new', 5);
+  deepEqual(await member.consume(), FIVE);
+  await clock.advanceSettling(READERS.recheckMs);
+  await member.heartbeat();
+  deepEqual([await member.consume(), member.offset], [[], 5]);
 });
 
 test('an old offset is not saved, under a new leader and on a new connection', async (t) => {

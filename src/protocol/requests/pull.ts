@@ -141,6 +141,8 @@ export const offsetGet = defineRequest('offsetGet', 61, {
     asksAllGroups: field(6, optional(flag)),
     /** A gRPC member's name, as in a pull. Older versions ignore it. */
     member: field(18, optional(text)),
+    /** A broadcasting member begins at this offset, which it may have from its file. Older versions ignore it. */
+    fileOffset: field(19, optional(shownOffset)),
   },
   answer: answer('offsetOfGroup', 61, {
     queueOffset: field(1, orNull(shownOffset)),

@@ -215,7 +215,9 @@ export class ClassicPulling {
     const fields = { consumerGroup: reader.group, topic, queueId, commitOffset, bname };
     const { wire } = this.#listener;
     const to = wire.routes.master(queue.brokerName);
-    if (reader.isBroadcasting) localOffsets.set(keyOf(queue), commitOffset);
+    // The Java client never lowers the offset in its file.
+    const filed = Math.max(commitOffset, localOffsets.get(keyOf(queue)) ?? 0);
+    if (reader.isBroadcasting) localOffsets.set(keyOf(queue), filed);
     else void wire.ask(REQUEST.updateConsumerOffset, fields, { to, timeoutMs: 0 });
   }
 

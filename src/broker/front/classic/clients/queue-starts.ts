@@ -36,7 +36,31 @@ export class QueueStarts {
     const key = `${queueId} ${topic}`;
     const latestOffset = this.#get(connection, key) ?? offset;
     this.#entries.get(connection)?.delete(key);
+    this.tell(connection, { queueId, topic }, Math.min(offset, latestOffset));
     return Math.min(offset, latestOffset);
+  }
+
+  tell(connection: object, { queueId, topic }: Queue, offset: number): void {
+    this.#set(connection, `told ${queueId} ${topic}`, offset, READERS.startQuestionMs);
+  }
+
+  /** Whether the client has just got this offset from the broker, and so not from its memory or file. */
+  wasTold(connection: object, { queueId, topic }: Queue, offset: number): boolean {
+    return this.#get(connection, `told ${queueId} ${topic}`) === offset;
+  }
+
+  /** A broadcasting member was told to drop the queue, and will return with the offset in its file. */
+  noteMoved(connection: object, queue: GroupQueue): void {
+    this.#set(connection, `moved ${keyOf(queue)}`, 1, Number.POSITIVE_INFINITY);
+  }
+
+  wasMoved(connection: object, queue: GroupQueue): boolean {
+    return this.#get(connection, `moved ${keyOf(queue)}`) !== undefined;
+  }
+
+  /** The member reads the queue again. */
+  noteServed(connection: object, queue: GroupQueue): void {
+    this.#entries.get(connection)?.delete(`moved ${keyOf(queue)}`);
   }
 
   /** Whether the start of a broadcasting member in this queue was checked lately. */

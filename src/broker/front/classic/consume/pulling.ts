@@ -11,18 +11,17 @@ import {
   type AnswerTo,
   ask,
   BrokerError,
-  type CallContext,
   type MessageFilter,
   type PullOutcome,
   type PullRequest,
 } from '../../../common/broker-api.ts';
 import { TOOLS_GROUP } from '../../../common/names.ts';
-import { confirmedStart, owedOffset } from '../../latest-start-offset.ts';
 import { type Answer, Refusal } from '../answer.ts';
 import { filterOf } from '../clients/heartbeat-body.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 import { pulledRecords } from '../readable-records.ts';
+import { pullAsBroadcaster } from './broadcast-pulls.ts';
 import { memberField, putOffset } from './offsets.ts';
 
 type PullHeader = ExtValues<typeof PULL>;
@@ -123,41 +122,6 @@ function answerOf(pulled: AnswerTo<PullRequest>, brokerId: number = BROKER_ID.ma
     },
     body: pulled.records,
   };
-}
-
-/**
- * A broadcasting client starts at the end of any queue that is not in its file, and asks for the end without naming
- * itself. So its first pull is redirected to the first message that it is owed.
- */
-async function pullAsBroadcaster(
-  request: PullRequest,
-  peer: Peer,
-  { gateway, members: { starts } }: Environment,
-  context: CallContext,
-): Promise<AnswerTo<PullRequest>> {
-  const { broadcaster, brokerName, group, queueId, queueOffset, topic } = request;
-  const needsCheck = !starts.isChecked(peer, request);
-  const question = { kind: 'offsetGet', broadcaster, brokerName, group, topic, queueId } as const;
-  const known = needsCheck ? await ask(gateway, question, context) : null;
-  const owedFromMs =
-    known !== null && queueOffset > 0
-      ? (await confirmedStart(gateway, question, known, context)).owedFromMs
-      : known?.owedFromMs;
-  const owed =
-    owedFromMs === undefined ? null : await owedOffset(gateway, request, owedFromMs, context);
-  if (owed !== null && queueOffset > owed) {
-    // The answer must not be `moved`: the Java client would then ask for the end again.
-    const range = { queueMin: QueueOffset(0), queueEnd: queueOffset };
-    return { kind: 'pulled', outcome: 'passed', nextOffset: owed, ...range, records: NOTHING };
-  }
-  const pulled = await ask(
-    gateway,
-    { ...request, checkedTopicNumber: known?.topicNumber, ...(owed !== null && { isFirst: true }) },
-    context,
-  );
-  if (pulled.topicNumber !== undefined)
-    starts.pulled(peer, request, pulled.topicNumber, needsCheck);
-  return pulled;
 }
 
 /** Other consumers put their subscription into each pull, and never an offset to save (RocketMQ PullSysFlag#buildSysFlag). */

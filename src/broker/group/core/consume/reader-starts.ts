@@ -18,6 +18,10 @@ import {
   readers,
   TRAIT,
 } from '../../../../store/state/features/consumers/readers.ts';
+import {
+  keyOfQueue,
+  restorePoints,
+} from '../../../../store/state/features/consumers/restore-points.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { NAME_LIMITS } from '../../../common/limits/metadata.ts';
 import { READERS as LIMITS } from '../../../common/limits/pull.ts';
@@ -60,17 +64,45 @@ export function sinceMsOf(state: DerivedState, key: ReaderKey): number | null {
   return state.rows(readers).get(key)?.sinceMs ?? firstPullMs(state, key);
 }
 
-/** Like {@link owedFromMs}, but null for a queue that a broadcasting member has begun. An unknown member begins now. */
+/**
+ * Like {@link owedFromMs}, but null for a queue that a broadcasting member has begun, unless its file is stale.
+ * An unknown member begins now.
+ */
 export function owedFromMsIn(
   { groupId, state, time }: Sources,
-  { broadcaster: clientId, group, queueId, topic }: OffsetGetRequest,
+  request: OffsetGetRequest,
 ): number | null {
+  const { broadcaster: clientId, group, queueId, topic } = request;
   if (clientId === undefined) return owedFromMs(state, { group, topic, clientId: '' });
   checkClientId(clientId);
   const key = { group, topic, clientId };
   if (state.featureLevel < LEVEL_OF.readers) return null;
-  if (((begunQueueBits(state, groupId, key) >> BigInt(queueId)) & 1n) === 1n) return null;
+  const hasBegun = ((begunQueueBits(state, groupId, key) >> BigInt(queueId)) & 1n) === 1n;
+  if (hasBegun && !isStaleFile(state, request)) return null;
   return owedFromMs(state, key) ?? time.nowMs() + 1;
+}
+
+/**
+ * The Java client never lowers the offset in its file. So a broadcasting member presents that of a deleted topic at every
+ * start, until it has read past it in the new one.
+ * @returns the command that remembers such an offset; null if there is nothing new
+ */
+export function staleFileCommand(sources: Sources, request: OffsetGetRequest): Command | null {
+  const { state } = sources;
+  const { broadcaster: clientId, fileOffset: offset, group, queueId, topic } = request;
+  if (clientId === undefined || offset === undefined) return null;
+  if (state.featureLevel < LEVEL_OF.restorePoints || isStaleFile(state, request)) return null;
+  const fromMs = owedFromMsIn(sources, request);
+  if (fromMs === null || fromMs > (state.topic(topic)?.createdAtMs ?? -1)) return null;
+  return { kind: 'broadcastRewind', group, topic, clientId, queueId, offset, isBack: false };
+}
+
+/** After a restore, the member's row in a queue of the backup has another meaning (pull/reused-offsets.ts). */
+function isStaleFile(state: DerivedState, request: OffsetGetRequest): boolean {
+  const { broadcaster: clientId = '', fileOffset, group, queueId, topic } = request;
+  const [rows, topicNumber] = [state.rows(restorePoints), state.topicNumber(topic)];
+  if (fileOffset === undefined || rows.get(keyOfQueue(topicNumber, queueId)) !== null) return false;
+  return rows.get({ topicNumber, group, clientId, queueId })?.offset === fileOffset;
 }
 
 /** @throws BrokerError badRequest */

@@ -12,7 +12,7 @@ import { type AnswerTo, BrokerError, type PopModeRequest } from '../../../common
 import { OTHER_GROUPS } from '../../../common/limits/cluster.ts';
 import { checkGroupName, groupOfRetryTopic } from '../../../common/names.ts';
 import type { Meters } from '../../../common/quota-meters.ts';
-import { checkClientId, sinceMsOf } from '../../core/consume/reader-starts.ts';
+import { checkClientId, sinceMsOf, staleFileCommand } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { decided, type Handlers, read, type ServeContext } from '../../core/leader/handlers.ts';
 import { firstStoredFrom, queueOf } from '../../core/messages/queues.ts';
@@ -213,10 +213,10 @@ export class Pulling {
     };
   }
 
-  #offsetOf(
-    request: OffsetGetRequest,
-  ): AnswerTo<OffsetGetRequest> | Promise<AnswerTo<OffsetGetRequest>> {
-    const { state } = this.#context;
+  async #offsetOf(request: OffsetGetRequest): Promise<AnswerTo<OffsetGetRequest>> {
+    const { proposer, state } = this.#context;
+    const command = staleFileCommand(this.#context, request);
+    if (command !== null) await proposer.proposeCommand(proposer.requireTerm(), command);
     const local = savedOffsetOf(state, request);
     this.places.newcomers.meet(request);
     if (local === null) this.places.formerOwners.lostStarts.noteNoOffset(request);
@@ -230,7 +230,7 @@ export class Pulling {
     const isFinal = request.broadcaster === undefined && !isFixed(state.layout(request.topic));
     if (local !== null && isFinal) return saved;
     if (request.asksAllGroups !== true) return { ...saved, ...this.#starts.knownHere(request) };
-    return this.#starts.knownAnywhere(request).then((start) => ({ ...saved, ...start }));
+    return { ...saved, ...(await this.#starts.knownAnywhere(request)) };
   }
 
   retryHandlers(): Handlers<'retryReaders' | 'retryRedeliver' | 'copySource'> {

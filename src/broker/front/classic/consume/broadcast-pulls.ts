@@ -1,0 +1,71 @@
+/**
+ * Pulls of a broadcasting member, which keeps its offsets in a file.
+ *
+ * It starts at the end of any queue that is not in its file, and asks for the end without naming itself. Its file may also
+ * have an offset of a deleted topic. So its first pull is redirected to the first message that it is owed.
+ */
+import { QueueOffset } from '../../../../base/units.ts';
+import {
+  type AnswerTo,
+  ask,
+  type CallContext,
+  type PullRequest,
+} from '../../../common/broker-api.ts';
+import { confirmedStart, owedOffset } from '../../latest-start-offset.ts';
+import type { Environment, Peer } from '../environment.ts';
+
+type Pulled = AnswerTo<PullRequest>;
+
+export async function pullAsBroadcaster(
+  request: PullRequest,
+  peer: Peer,
+  { gateway, members: { starts } }: Environment,
+  context: CallContext,
+): Promise<Pulled> {
+  const { broadcaster, brokerName, group, queueId, queueOffset, topic, topicNumber } = request;
+  const needsCheck = !starts.isChecked(peer, request);
+  const isTold = starts.wasTold(peer, request, queueOffset);
+  const wasMoved = starts.wasMoved(peer, request);
+  const mayBeFromFile = queueOffset > 0 && !isTold && (topicNumber === undefined || wasMoved);
+  const question = {
+    kind: 'offsetGet',
+    broadcaster,
+    brokerName,
+    group,
+    topic,
+    queueId,
+    ...(mayBeFromFile && { fileOffset: queueOffset }),
+  } as const;
+  // A client that still works on old messages would take the end of one for that of the new message at its offset.
+  // `moved` makes it drop them, but it then begins as before. Only `passed` makes it go on at the given offset.
+  const sentBack = (pulled: Pulled): Pulled => {
+    if (isTold || wasMoved) {
+      starts.tell(peer, request, pulled.nextOffset);
+      return { ...pulled, outcome: 'passed' };
+    }
+    starts.noteMoved(peer, request);
+    return { ...pulled, outcome: 'moved' };
+  };
+  const known = needsCheck ? await ask(gateway, question, context) : null;
+  const owedFromMs =
+    known !== null && queueOffset > 0
+      ? (await confirmedStart(gateway, question, known, context)).owedFromMs
+      : known?.owedFromMs;
+  const owed =
+    owedFromMs === undefined ? null : await owedOffset(gateway, request, owedFromMs, context);
+  if (owed !== null && queueOffset > owed) {
+    const range = { queueMin: QueueOffset(0), queueEnd: queueOffset, records: new Uint8Array(0) };
+    return sentBack({ kind: 'pulled', outcome: 'passed', nextOffset: owed, ...range });
+  }
+  const pulled = await ask(
+    gateway,
+    { ...request, checkedTopicNumber: known?.topicNumber, ...(owed !== null && { isFirst: true }) },
+    context,
+  );
+  if (pulled.topicNumber === undefined) return pulled;
+  starts.pulled(peer, request, pulled.topicNumber, needsCheck);
+  const isOfFormerTopic = (topicNumber ?? pulled.topicNumber) !== pulled.topicNumber;
+  if (isOfFormerTopic && pulled.nextOffset < queueOffset) return sentBack(pulled);
+  starts.noteServed(peer, request);
+  return pulled;
+}
