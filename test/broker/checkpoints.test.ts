@@ -354,7 +354,10 @@ for (const isGroupDeleted of [false, true]) {
     if (isGroupDeleted) await paused.save(1);
     await site.serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
     if (isGroupDeleted)
-      await site.serve({ kind: 'groupDelete', group: GROUP, withOffsets: false }, 'groupDeleted');
+      await site.serve(
+        { kind: 'groupDelete', group: GROUP, withOffsets: false, withTopics: false },
+        'groupDeleted',
+      );
     await elect(site);
     await store(site);
     await first.pull(0);
