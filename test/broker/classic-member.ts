@@ -29,6 +29,8 @@ export class ClassicMember {
   client: ClassicClient;
   /** null: it asks the broker first. */
   offset: number | null = null;
+  /** The offset in a broadcasting member's file, which the client never lowers. */
+  filedOffset = 0;
   movedCount = 0;
   readonly #options: Required<MemberOptions>;
 
@@ -72,6 +74,7 @@ export class ClassicMember {
     const ids: string[] = [];
     for (let count = 0; count < PULLS_MAX; count++) {
       this.offset ??= numberIn(await this.askOffset(), 'offset');
+      this.filedOffset = Math.max(this.filedOffset, this.offset);
       const answer = await this.client.ask(REQUEST.pullMessage, {
         ...this.#queue,
         queueOffset: this.offset,
@@ -88,7 +91,10 @@ export class ClassicMember {
       if (isMoved) await this.save();
       if (isMoved) this.movedCount++;
       // A broadcasting client then reads its file again.
-      if (isMoved && this.#options.messageModel === 'BROADCASTING') continue;
+      if (isMoved && this.#options.messageModel === 'BROADCASTING') {
+        this.offset = this.filedOffset;
+        continue;
+      }
       this.offset = numberIn(answer, 'nextBeginOffset');
       await this.save();
       if (isMoved) this.offset = null;

@@ -215,6 +215,28 @@ test('a broadcasting member that restarts with the lost offset in its file goes 
   deepEqual(await (await member(LOST_OFFSET, BROADCASTING)).consume(), NEW);
 });
 
+test('a second recovery does not hide the lost offset in the file of a broadcasting member', async (t) => {
+  const { member, recover, store } = await open(t);
+  await (await member(0, BROADCASTING)).consume();
+  await recover();
+  const running = await member(LOST_OFFSET, BROADCASTING);
+  deepEqual([await running.consume(), running.offset], [[], 1]);
+  await recover();
+  deepEqual(await running.consume(), []);
+  await store(...NEW);
+  deepEqual(await (await member(LOST_OFFSET, BROADCASTING)).consume(), NEW);
+});
+
+test('a broadcasting member that takes its queue anew on one connection goes back from the offset in its file', async (t) => {
+  const { member, recover, store } = await open(t);
+  await recover();
+  const running = await member(LOST_OFFSET, BROADCASTING);
+  await running.consume();
+  await store(...NEW);
+  running.offset = running.filedOffset;
+  deepEqual(await running.consume(), NEW);
+});
+
 test('a broadcasting member that was away during two recoveries goes back to the first', async (t) => {
   const { member, recover, store } = await open(t);
   await (await member(0, BROADCASTING)).consume();

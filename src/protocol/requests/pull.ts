@@ -79,6 +79,8 @@ export const pull = defineRequest('pull', 60, {
     isResuming: field(24, optional(flag)),
     /** The filter may be outdated for all but this many messages from the offset on. Older versions ignore it. */
     knownCount: field(25, optional(u32)),
+    /** With `broadcaster`: whether it was `moved` on its connection, and so has read its file. Older versions omit it. */
+    hasShownFile: field(26, optional(flag)),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),

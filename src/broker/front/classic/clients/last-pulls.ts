@@ -19,6 +19,8 @@ const NO_GROUP = '';
 export class LastPulls {
   readonly #clock: Clock;
   readonly #topicNumbers = new WeakMap<object, Map<string, number>>();
+  /** The offset that the last answer gave to a broadcasting member. */
+  readonly #nextOffsets = new WeakMap<object, Map<string, number>>();
   /** The offset of the next pull, for queues whose last answer named a follower. */
   readonly #atFollower = new WeakMap<object, Map<string, number>>();
   /** The queues whose first offset was asked for, and those in which a lite pull of a consumer group was answered. */
@@ -81,9 +83,14 @@ export class LastPulls {
     signal.addEventListener('abort', () => own.lease.resize(0));
   }
 
-  /** The number of the topic incarnation to which a broadcasting member's offset belongs. */
-  topicNumberOf(connection: object, { group, topic, queueId }: GroupQueue): number | undefined {
-    return this.#topicNumbers.get(connection)?.get(`${queueId} ${group} ${topic}`);
+  /**
+   * The number of the topic incarnation to which a broadcasting member's offset belongs. It is unknown for an offset
+   * beyond the last answer's: the member has taken the queue anew, and read its file.
+   */
+  topicNumberOf(connection: object, queue: GroupQueue, offset: number): number | undefined {
+    const key = `${queue.queueId} ${queue.group} ${queue.topic}`;
+    const isAhead = offset > (this.#nextOffsets.get(connection)?.get(key) ?? offset);
+    return isAhead ? undefined : this.#topicNumbers.get(connection)?.get(key);
   }
 
   /** The messages from the offset on that existed before the client made this pull: the previous answer has told of them. */
@@ -99,8 +106,10 @@ export class LastPulls {
     if (request.knownCount !== undefined)
       remember(this.#toldEnds, connection, key, pulled.queueEnd);
     if (pulled.topicNumber === undefined) return;
-    if (request.topicNumber !== undefined && queueOffset > pulled.queueMin) return;
+    const isOfFormerTopic = (request.topicNumber ?? pulled.topicNumber) !== pulled.topicNumber;
+    if (isOfFormerTopic && queueOffset > pulled.queueMin) return;
     remember(this.#topicNumbers, connection, key, pulled.topicNumber);
+    remember(this.#nextOffsets, connection, key, pulled.nextOffset);
   }
 
   /**

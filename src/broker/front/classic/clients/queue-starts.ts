@@ -55,12 +55,17 @@ export class QueueStarts {
   }
 
   wasMoved(connection: object, queue: GroupQueue): boolean {
+    return this.#get(connection, `moved ${keyOf(queue)}`) === 1;
+  }
+
+  wasEverMoved(connection: object, queue: GroupQueue): boolean {
     return this.#get(connection, `moved ${keyOf(queue)}`) !== undefined;
   }
 
   /** The member reads the queue again. */
   noteServed(connection: object, queue: GroupQueue): void {
-    this.#entries.get(connection)?.delete(`moved ${keyOf(queue)}`);
+    if (this.wasMoved(connection, queue))
+      this.#set(connection, `moved ${keyOf(queue)}`, 0, Number.POSITIVE_INFINITY);
   }
 
   /** Whether the start of a broadcasting member in this queue was checked lately. */

@@ -23,10 +23,10 @@ export async function pullAsBroadcaster(
   context: CallContext,
 ): Promise<Pulled> {
   const { broadcaster, brokerName, group, queueId, queueOffset, topic, topicNumber } = request;
-  const needsCheck = !starts.isChecked(peer, request);
   const isTold = starts.wasTold(peer, request, queueOffset);
   const wasMoved = starts.wasMoved(peer, request);
   const mayBeFromFile = queueOffset > 0 && !isTold && (topicNumber === undefined || wasMoved);
+  const needsCheck = mayBeFromFile || !starts.isChecked(peer, request);
   const question = {
     kind: 'offsetGet',
     broadcaster,
@@ -59,13 +59,19 @@ export async function pullAsBroadcaster(
   }
   const pulled = await ask(
     gateway,
-    { ...request, checkedTopicNumber: known?.topicNumber, ...(owed !== null && { isFirst: true }) },
+    {
+      ...request,
+      checkedTopicNumber: known?.topicNumber,
+      hasShownFile: starts.wasEverMoved(peer, request),
+      ...(owed !== null && { isFirst: true }),
+    },
     context,
   );
+  if (pulled.outcome === 'moved') starts.noteMoved(peer, request);
   if (pulled.topicNumber === undefined) return pulled;
   starts.pulled(peer, request, pulled.topicNumber, needsCheck);
   const isOfFormerTopic = (topicNumber ?? pulled.topicNumber) !== pulled.topicNumber;
   if (isOfFormerTopic && pulled.nextOffset < queueOffset) return sentBack(pulled);
-  starts.noteServed(peer, request);
+  if (pulled.outcome !== 'moved') starts.noteServed(peer, request);
   return pulled;
 }

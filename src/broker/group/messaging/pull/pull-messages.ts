@@ -80,8 +80,7 @@ export class PullMessages {
     await this.#places.newcomers.admit(request);
     if (request.broadcaster !== undefined) {
       const back = await rewindBroadcaster(this.#context, request, request.broadcaster);
-      // The answer is not `moved`, after which the Java client reads the old offset from its file again.
-      if (back !== null) return this.#answer(request, 'passed', back);
+      if (back !== null) return this.#answer(request, back.outcome, back.to);
     }
     const reader = {
       group: request.group,

@@ -170,7 +170,7 @@ export class Pulling {
       pulled.detour === 'nextSpan' ? await rewindPassingBroadcaster(this.#context, request) : null;
     if (back === null) return pulled;
     const { detour: _, nextBrokerGroup: __, ...rest } = pulled;
-    return { ...rest, outcome: 'passed', nextOffset: back };
+    return { ...rest, outcome: back.outcome, nextOffset: back.to };
   }
 
   async #put(request: OffsetPutRequest): Promise<AnswerTo<OffsetPutRequest>> {

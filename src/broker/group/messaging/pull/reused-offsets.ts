@@ -131,12 +131,21 @@ export function mayHaveLostPositions({ replica, state }: Adopter): boolean {
   return row === null ? hasSuffix(replica.status().clusterId) : !row.isBack;
 }
 
-/** @returns the offset to which a broadcasting member must go back; null if it may read at its own offset */
+interface Rewind<Offset> {
+  readonly outcome: 'moved' | 'passed';
+  readonly to: Offset;
+}
+
+/**
+ * The Java client never lowers the offset in its file, which may thus be higher than the one that it pulls. `moved` makes it
+ * come back with the file's offset, and only `passed` makes it go on at the given one.
+ * @returns where a broadcasting member must go; null if it may read at its own offset
+ */
 export async function rewindBroadcaster(
   context: GroupContext,
   request: LocalPull,
   clientId: string,
-): Promise<LocalOffset | null> {
+): Promise<Rewind<LocalOffset> | null> {
   const { proposer, state } = context;
   const { group, topic, queueId, queueOffset: at } = request;
   const rows = state.rows(restorePoints);
@@ -149,25 +158,28 @@ export async function rewindBroadcaster(
     ?.queues[queueId]?.own.find(({ epoch }) => epoch === request.epoch);
   const to = QueueOffset(Math.max(firstReused(state, request), span?.localFirst ?? 0));
   if (known?.isBack === true) {
-    // The Java client never lowers the offset in its file, so it presents the old offset again after a restart.
-    const isNewConnection = request.topicNumber === undefined;
-    return isNewConnection && at > to && at <= known.offset ? to : null;
+    const mayBeFromFile = request.topicNumber === undefined;
+    return mayBeFromFile && at > to && at <= known.offset ? { outcome: 'passed', to } : null;
   }
   const isWary = rewindsUnknown(state);
   if (known === null && !isWary && rows.get(keyOfQueue(topicNumber, queueId)) === null) return null;
-  const isBack = at <= to || (known === null && request.isFirst === true && !isWary);
-  const offset = Math.max(known?.offset ?? 0, isBack ? 0 : at);
+  const isNew = known === null && request.isFirst === true && !isWary;
+  const { hasShownFile } = request;
+  const needsFile = hasShownFile !== undefined && (known === null || !hasShownFile);
+  const isBack = isNew || (at <= to && !needsFile);
+  const offset = Math.max(known?.offset ?? 0, isNew || at <= to ? 0 : at);
   const member = { group, topic, clientId, queueId };
   const command = { kind: 'broadcastRewind', ...member, offset, isBack } as const;
   await proposer.proposeCommand(proposer.requireTerm(), command);
-  return isBack ? null : to;
+  if (isBack) return null;
+  return { outcome: needsFile ? 'moved' : 'passed', to: QueueOffset(Math.min(at, to)) };
 }
 
 /** Like {@link rewindBroadcaster}, for a pull beyond the end of its span. Both offsets are shown ones. */
 export async function rewindPassingBroadcaster(
   context: GroupContext,
   request: PullRequest,
-): Promise<ShownOffset | null> {
+): Promise<Rewind<ShownOffset> | null> {
   const { metadata, state } = context;
   const { broadcaster, epoch, group, queueId, topic } = request;
   if (broadcaster === undefined || state.rows(restorePoints).get(KEY_OF_LOG) === null) return null;
@@ -180,7 +192,7 @@ export async function rewindPassingBroadcaster(
   if (group !== TOOLS_GROUP) await metadata.groupForReceive(group);
   const queueOffset = QueueOffset(span.localFirst + request.queueOffset - span.first);
   const back = await rewindBroadcaster(context, { ...request, queueOffset }, broadcaster);
-  return back === null ? null : state.shownQueue(topic, queueId).shownIn(span, back);
+  return back && { ...back, to: state.shownQueue(topic, queueId).shownIn(span, back.to) };
 }
 
 function startOfUnknownGroup(
