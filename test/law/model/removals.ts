@@ -65,10 +65,11 @@ function excuseOf(ledger: Ledger, send: Send, copy: Copy, removal: CopyEvent): E
 
 /** When the leader may have appended what committed then. A group that has lost its majority commits it much later. */
 function appendedFromMs({ faults }: Ledger, committedMs: number): number {
-  const during = faults.filter(
-    ({ fromMs, host, untilMs }) => host === null && fromMs <= committedMs && committedMs <= untilMs,
-  );
-  return Math.min(committedMs - ANSWER_MS_MAX, ...during.map(({ fromMs }) => fromMs));
+  let sinceMs = committedMs;
+  // One stall may begin before another has ended.
+  for (const { fromMs, host, untilMs } of faults.toSorted((a, b) => b.fromMs - a.fromMs))
+    if (host === null && fromMs <= sinceMs && sinceMs <= untilMs) sinceMs = fromMs;
+  return Math.min(committedMs - ANSWER_MS_MAX, sinceMs);
 }
 
 function covers(

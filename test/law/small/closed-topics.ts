@@ -1,7 +1,7 @@
 /**
  * A conversion or retirement closes a topic in a broker group, and leaves it when it has once found nothing unconsumed.
  * A message that is stored there later is lost only if it comes within the moment after that look. This check does not
- * wait for that moment.
+ * wait for that moment. After a plain move, consumers go on reading the closed broker group.
  */
 import type { Stage } from '../features/feature.ts';
 import type { Copy, Send } from '../model/facts.ts';
@@ -13,7 +13,8 @@ export function watchClosedTopics({ cluster, ledger, topics }: Stage): void {
   cluster.onCommit.add(({ options: { log, name } }) => {
     const layout = log.state.layout(topics[0]!);
     const isClosed = layout?.queues.length === 0 && layout.placement.closed.includes(name);
-    if (!isClosed) return void closedFromMs.delete(log);
+    const isLeft = layout?.placement.home !== '' || log.state.listedGroup(name)?.isLeaving === true;
+    if (!isClosed || !isLeft) return void closedFromMs.delete(log);
     const fromMs = closedFromMs.get(log) ?? ledger.nowMs();
     closedFromMs.set(log, fromMs);
     for (const send of ledger.sends.filter(({ topic }) => topic === topics[0])) {
