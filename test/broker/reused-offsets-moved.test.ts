@@ -8,6 +8,7 @@ import { DEDUP_WINDOW_MS } from '../../src/store/state/limits.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';
 import { openClassicAt } from './classic-client.ts';
 import { ClassicMember, type MemberOptions } from './classic-member.ts';
+import type { BrokerGroup } from './groups-fixture.ts';
 import { moveTo, retire } from './move-scene.ts';
 import { aRestorableCluster, backUp } from './restore-scene.ts';
 
@@ -63,6 +64,31 @@ for (const messageModel of ['CLUSTERING', 'BROADCASTING'] as const) {
       deepEqual(await (await join(member)).consume(), []);
     });
   }
+}
+
+for (const messageModel of ['CLUSTERING', 'BROADCASTING'] as const) {
+  test(`${messageModel}: going back in a restored spread queue does not count for the fixed one`, async (t) => {
+    const { a, b, carryOut, create, rejoin, restore, run, send } = await aRestorableCluster(t);
+    const memberAt = async (group: BrokerGroup, offset: number) => {
+      const member = new ClassicMember(await (await openClassicAt(t, group))(), { messageModel });
+      await member.heartbeat();
+      return Object.assign(member, { offset });
+    };
+    await create(1, false);
+    const running = await memberAt(a, 0);
+    await running.consume();
+    const backup = backUp(b);
+    equal(await carryOut(moveTo('broker-b', { makesFixed: true })), null);
+    for (const messageId of ['lost', 'lost too']) await send(a, { messageId });
+    deepEqual(await running.consume(), ['lost', 'lost too']);
+    const restored = await restore(b, backup);
+    await restored.replica.propose({ records: recoveryNote(0).payload, messageRecordAt: [] });
+    await (await memberAt(restored, 0)).consume();
+    await run(6_000);
+    await rejoin(restored);
+    for (const messageId of NEW) await send(a, { messageId });
+    deepEqual(await (await memberAt(a, 2)).consume(), NEW);
+  });
 }
 
 test('a broadcasting member does not go back to a span that had ended before the backup', async (t) => {

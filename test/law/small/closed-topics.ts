@@ -3,6 +3,7 @@
  * A message that is stored there later is lost only if it comes within the moment after that look. This check does not
  * wait for that moment. After a plain move, consumers go on reading the closed broker group.
  */
+import { brokerGroups } from '../../../src/store/state/features/placement/broker-groups.ts';
 import type { Stage } from '../features/feature.ts';
 import type { Copy, Send } from '../model/facts.ts';
 import type { Ledger } from '../model/ledger.ts';
@@ -13,7 +14,9 @@ export function watchClosedTopics({ cluster, ledger, topics }: Stage): void {
   cluster.onCommit.add(({ options: { log, name } }) => {
     const layout = log.state.layout(topics[0]!);
     const isClosed = layout?.queues.length === 0 && layout.placement.closed.includes(name);
-    const isLeft = layout?.placement.home !== '' || log.state.listedGroup(name)?.isLeaving === true;
+    const isLeft =
+      layout?.placement.home !== '' ||
+      log.state.rows(brokerGroups).get({ brokerGroup: name })?.isLeaving === true;
     if (!isClosed || !isLeft) return void closedFromMs.delete(log);
     const fromMs = closedFromMs.get(log) ?? ledger.nowMs();
     closedFromMs.set(log, fromMs);

@@ -96,10 +96,35 @@ export async function rewindBeforeAdoption(
       isAfterRestore || restoredOwnersOf(queueId).some((owner) => !areWhole[owners.indexOf(owner)])
     );
   });
-  if (reusing.length === 0) return;
+  if (reusing.length > 0)
+    await rewindPulled(
+      context,
+      topic,
+      reusing.map(({ queueId }) => queueId),
+    );
+}
+
+/**
+ * A restored log may have a topic as a spread one that has since become fixed. A member with an old route has then gone back
+ * in the spread queue of this id, but still has its offset in the fixed one.
+ */
+export async function rewindBeforeLostSpan(context: Adopter, topic: string, queueId: number) {
+  const { proposer, state } = context;
+  await rewindPulled(context, topic, [queueId]);
+  const rows = [...state.rows(restorePoints).rows({ topicNumber: state.topicNumber(topic) })];
+  const arrived = rows.filter((row) => row.isBack && row.queueId === queueId);
+  await mapBounded(arrived, ORDER_GATE.subscriptionsAtOnce, ({ clientId, group, offset }) => {
+    const member = { group, topic, clientId, queueId };
+    const command = { kind: 'broadcastRewind', ...member, offset, isBack: false } as const;
+    return proposer.proposeCommand(proposer.requireTerm(), command);
+  });
+}
+
+async function rewindPulled(context: Writer, topic: string, wanted: readonly number[]) {
+  const { state } = context;
   await mapBounded(groupsConsuming(state, topic), ORDER_GATE.subscriptionsAtOnce, async (group) => {
     const pulled = state.pulling.queues(group, topic);
-    const queueIds = reusing.flatMap(({ queueId }) => (pulled.has(queueId) ? queueId : []));
+    const queueIds = wanted.filter((queueId) => pulled.has(queueId));
     await writePosition(context, { group, topic }, { kind: 'rewind', queueIds });
   });
 }

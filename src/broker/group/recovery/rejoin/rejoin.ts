@@ -24,6 +24,7 @@ import { BrokerError } from '../../../common/broker-api.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
 import { isRestored, rewindPulledQueues } from '../../messaging/pull/restored-offsets.ts';
+import { rewindBeforeLostSpan } from '../../messaging/pull/reused-offsets.ts';
 import { spansIn } from '../../topology/placement/topic-spans.ts';
 import { passLeftBehind } from './abandoned-queues.ts';
 import { passAgain } from './forwarded-holds.ts';
@@ -154,6 +155,8 @@ export class Rejoin {
   async #catchUp(queue: Queue, evidence: QueueEvidence): Promise<void> {
     const { topic, queueId } = queue;
     const { steps, lost } = catchUp(evidence, this.#here);
+    if (isRestored(this.#context) && steps.some(({ kind }) => kind !== 'seal'))
+      await rewindBeforeLostSpan(this.#context, topic, queueId);
     for (const step of steps) await this.#write(commandOf(queue, step, this.#context.time.nowMs()));
     assertOwnSpans(topic, ownSpansOf(this.#context.state.tables, topic, queueId));
     if (steps.length > 0) this.#mendedCount += 1;

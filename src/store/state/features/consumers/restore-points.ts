@@ -29,7 +29,7 @@ export const END_REWINDS_ACTION = 'end rewinds';
  * In the row of the log, `isBack` says that the operator has ended the rewinds. `offset` is, in the row of
  * - the log: the number of the first message after the restore;
  * - a queue: its first reused offset;
- * - a broadcasting member: the offset from which it was sent back. Without a restore, that is a shown offset of a deleted topic.
+ * - a broadcasting member: the offset from which it was sent back.
  */
 export const restorePoints = defineTable({
   prefix: '?',
@@ -126,7 +126,7 @@ const broadcastRewindFormat = commandFormat(
 );
 
 export const broadcastRewind = defineCommand(broadcastRewindFormat, {
-  summary: 'records that a broadcasting member is sent back, or has arrived',
+  summary: 'records that a broadcasting member is sent back after a restore, or has arrived',
   apply: (tables, command): { readonly kind: 'broadcastRewind' } => {
     const { clientId, group, isBack, offset, queueId } = command;
     const topicNumber = tables.topics.get(command.topic)?.number;
