@@ -104,4 +104,6 @@ export const LEVEL_OF = {
   signIn: 6,
   /** The catalogue has the certificates of members, and those that are revoked. */
   revocation: 6,
+  /** The log says which offsets in the files of broadcasting members would skip messages. */
+  staleFiles: 6,
 } as const;

@@ -144,6 +144,16 @@ for (const state of ['running', 'stopped']) {
   });
 }
 
+test('a stale file is remembered although the consumer group is younger than the topic', async (t) => {
+  const { clock, join, sendMany } = await open(t);
+  const restarted = async () =>
+    Object.assign(await join({ messageModel: 'BROADCASTING' }), { offset: 3 }).consume();
+  deepEqual(await restarted(), []);
+  await clock.advanceSettling(1_000);
+  await sendMany('new', 5);
+  deepEqual(await restarted(), FIVE);
+});
+
 test('a broadcasting member that rests at the offset of its stale file is not sent back', async (t) => {
   const { clock, create, join, remove, sendMany } = await open(t);
   await sendMany('old', 5);

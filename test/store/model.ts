@@ -151,6 +151,7 @@ export class Model {
       case 'subscriptionPut':
       case 'readerPut':
       case 'broadcastRewind':
+      case 'staleFilePut':
       case 'epochEnter':
       case 'groupUse':
         // test/broker/true-lag.test.ts looks at what follows from it.

@@ -95,6 +95,17 @@ export const PLACEMENT_COMMANDS: readonly fc.Arbitrary<Command>[] = [
   ),
   fc.record(
     {
+      kind: fc.constant('staleFilePut' as const),
+      group: aName,
+      topic: aName,
+      clientId: aName,
+      queueId: aU32,
+      offset: aU64,
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
       kind: fc.constant('broadcastRewind' as const),
       group: aName,
       topic: aName,

@@ -145,6 +145,8 @@ export const offsetGet = defineRequest('offsetGet', 61, {
     member: field(18, optional(text)),
     /** A broadcasting member begins at this offset, which it may have from its file. Older versions ignore it. */
     fileOffset: field(19, optional(shownOffset)),
+    /** With `fileOffset`: it is from the file, and the member is being sent back from it. Older versions ignore it. */
+    isFileStale: field(20, optional(flag)),
   },
   answer: answer('offsetOfGroup', 61, {
     queueOffset: field(1, orNull(shownOffset)),

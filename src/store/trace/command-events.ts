@@ -205,5 +205,5 @@ type NotAboutQueued = Listed<`
   standbyMarksPut subscriptionPut termRunsPut topicDelete topicExpiryPut topicKeepPut topicLeave
   topicMaxRetentionPut topicMoveEnd topicMovePut topicPut topicRetentionPut topicTypesPut userDelete userPut
   userSecretPut userSecretReseal userSecretRotate
-  countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut
+  countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut
 `>;

@@ -86,6 +86,7 @@ const ROUTINE: ReadonlySet<Command['kind']> = new Set([
   'readerPut',
   'liteReaderPut',
   'broadcastRewind',
+  'staleFilePut',
   'epochEnter',
   'topicLeave',
   'liteBegin',

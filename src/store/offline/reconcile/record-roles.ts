@@ -162,5 +162,5 @@ type WithoutHold = Listed<`
   spanRelease spanReset standbyMarksPut subscriptionPut termRunsPut topicDelete topicExpiryPut topicKeepPut
   topicLeave topicMaxRetentionPut topicMoveEnd topicMovePut topicPurge topicPut topicRetentionPut
   topicTypesPut userDelete userPut userSecretPut userSecretReseal userSecretRotate
-  countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut
+  countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut
 `>;

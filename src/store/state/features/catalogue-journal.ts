@@ -134,5 +134,5 @@ type OutsideCatalogue = Listed<`
   offsetSave orderBegin originalNote popModePut priorityBegin pullSwitch queueAdopt queueLock queueReset
   queueSeal readerPut redeliver resendAdvance retirementPut sentBack spanRelease spanReset standbyMarksPut
   subscriptionPut termRunsPut topicLeave topicMoveEnd topicMovePut topicPurge
-  countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut
+  countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut staleFilePut
 `>;

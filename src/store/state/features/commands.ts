@@ -33,6 +33,7 @@ import { queueLock } from './consumers/queue-locks.ts';
 import { queueReset } from './consumers/queue-resets.ts';
 import { readerPut } from './consumers/readers.ts';
 import { broadcastRewind } from './consumers/restore-points.ts';
+import { staleFilePut } from './consumers/stale-files.ts';
 import { subscriptionPut } from './consumers/subscribed-topics.ts';
 import { deadLetterCopied, redeliver } from './dead-letters/commands.ts';
 import type { CommandDeclaration } from './define-command.ts';
@@ -109,6 +110,7 @@ const DECLARATIONS = [
   readerPut,
   liteReaderPut,
   broadcastRewind,
+  staleFilePut,
   epochEnter,
   groupPolicyPut,
   groupDelete,

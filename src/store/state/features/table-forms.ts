@@ -47,6 +47,7 @@ import { queueLocks } from './consumers/queue-locks.ts';
 import { queueResets } from './consumers/queue-resets.ts';
 import { readers } from './consumers/readers.ts';
 import { restorePoints } from './consumers/restore-points.ts';
+import { staleFiles } from './consumers/stale-files.ts';
 import { letterRuns } from './dead-letters/letter-runs.ts';
 import { replays } from './dead-letters/replay-table.ts';
 import { exportProgress } from './exports/export-progress.ts';
@@ -365,6 +366,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   archiveKeyFile,
   lossDetails,
   dayRules,
+  staleFiles,
 ];
 
 export const TABLES = new TableSet(TABLE_FORMS);

@@ -38,8 +38,9 @@ export async function pullAsBroadcaster(
   } as const;
   // A client that still works on old messages would take the end of one for that of the new message at its offset.
   // `moved` makes it drop them, but it then begins as before. Only `passed` makes it go on at the given offset.
-  const sentBack = (pulled: Pulled): Pulled => {
+  const sentBack = async (pulled: Pulled): Promise<Pulled> => {
     if (isTold || wasMoved) {
+      if (!isTold) await ask(gateway, { ...question, isFileStale: true }, context);
       starts.tell(peer, request, pulled.nextOffset);
       return { ...pulled, outcome: 'passed' };
     }

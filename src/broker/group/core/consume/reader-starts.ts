@@ -18,10 +18,7 @@ import {
   readers,
   TRAIT,
 } from '../../../../store/state/features/consumers/readers.ts';
-import {
-  keyOfQueue,
-  restorePoints,
-} from '../../../../store/state/features/consumers/restore-points.ts';
+import { staleFiles } from '../../../../store/state/features/consumers/stale-files.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { NAME_LIMITS } from '../../../common/limits/metadata.ts';
 import { READERS as LIMITS } from '../../../common/limits/pull.ts';
@@ -78,31 +75,15 @@ export function owedFromMsIn(
   const key = { group, topic, clientId };
   if (state.featureLevel < LEVEL_OF.readers) return null;
   const hasBegun = ((begunQueueBits(state, groupId, key) >> BigInt(queueId)) & 1n) === 1n;
-  if (hasBegun && !isStaleFile(state, request)) return null;
-  return owedFromMs(state, key) ?? time.nowMs() + 1;
+  if (!hasBegun) return owedFromMs(state, key) ?? time.nowMs() + 1;
+  // Its first message may have been stored in the millisecond in which it began.
+  return isStaleFile(state, request) ? Math.max(0, (owedFromMs(state, key) ?? 0) - 1) : null;
 }
 
-/**
- * The Java client never lowers the offset in its file. So a broadcasting member presents that of a deleted topic at every
- * start, until it has read past it in the new one.
- * @returns the command that remembers such an offset; null if there is nothing new
- */
-export function staleFileCommand(sources: Sources, request: OffsetGetRequest): Command | null {
-  const { state } = sources;
-  const { broadcaster: clientId, fileOffset: offset, group, queueId, topic } = request;
-  if (clientId === undefined || offset === undefined) return null;
-  if (state.featureLevel < LEVEL_OF.restorePoints || isStaleFile(state, request)) return null;
-  const fromMs = owedFromMsIn(sources, request);
-  if (fromMs === null || fromMs > (state.topic(topic)?.createdAtMs ?? -1)) return null;
-  return { kind: 'broadcastRewind', group, topic, clientId, queueId, offset, isBack: false };
-}
-
-/** After a restore, the member's row in a queue of the backup has another meaning (pull/reused-offsets.ts). */
-function isStaleFile(state: DerivedState, request: OffsetGetRequest): boolean {
+export function isStaleFile(state: DerivedState, request: OffsetGetRequest): boolean {
   const { broadcaster: clientId = '', fileOffset, group, queueId, topic } = request;
-  const [rows, topicNumber] = [state.rows(restorePoints), state.topicNumber(topic)];
-  if (fileOffset === undefined || rows.get(keyOfQueue(topicNumber, queueId)) !== null) return false;
-  return rows.get({ topicNumber, group, clientId, queueId })?.offset === fileOffset;
+  const key = { topicNumber: state.topicNumber(topic), group, clientId, queueId };
+  return fileOffset !== undefined && state.rows(staleFiles).get(key)?.offset === fileOffset;
 }
 
 /** @throws BrokerError badRequest */

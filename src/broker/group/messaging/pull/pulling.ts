@@ -1,5 +1,6 @@
 /** The services for pull consumers, which divide their queues among themselves as in RocketMQ 4. */
 
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type {
   FormerQueuesRequest,
   OffsetGetRequest,
@@ -10,9 +11,9 @@ import { isFixed } from '../../../../protocol/topic-layout.ts';
 import { popModes } from '../../../../store/state/features/consumers/pop-modes.ts';
 import { type AnswerTo, BrokerError, type PopModeRequest } from '../../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../../common/limits/cluster.ts';
-import { checkGroupName, groupOfRetryTopic } from '../../../common/names.ts';
+import { checkGroupName, groupOfRetryTopic, TOOLS_GROUP } from '../../../common/names.ts';
 import type { Meters } from '../../../common/quota-meters.ts';
-import { checkClientId, sinceMsOf, staleFileCommand } from '../../core/consume/reader-starts.ts';
+import { checkClientId, isStaleFile, sinceMsOf } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { decided, type Handlers, read, type ServeContext } from '../../core/leader/handlers.ts';
 import { firstStoredFrom, queueOf } from '../../core/messages/queues.ts';
@@ -214,9 +215,8 @@ export class Pulling {
   }
 
   async #offsetOf(request: OffsetGetRequest): Promise<AnswerTo<OffsetGetRequest>> {
-    const { proposer, state } = this.#context;
-    const command = staleFileCommand(this.#context, request);
-    if (command !== null) await proposer.proposeCommand(proposer.requireTerm(), command);
+    const { state } = this.#context;
+    if (request.isFileStale === true) await this.#noteStaleFile(request);
     const local = savedOffsetOf(state, request);
     this.places.newcomers.meet(request);
     if (local === null) this.places.formerOwners.lostStarts.noteNoOffset(request);
@@ -231,6 +231,20 @@ export class Pulling {
     if (local !== null && isFinal) return saved;
     if (request.asksAllGroups !== true) return { ...saved, ...this.#starts.knownHere(request) };
     return { ...saved, ...(await this.#starts.knownAnywhere(request)) };
+  }
+
+  /** The member may be new. Its row as a reader bounds the number of members, and leads a deletion to this one. */
+  async #noteStaleFile(request: OffsetGetRequest): Promise<void> {
+    const { metadata, proposer, state, subscribers } = this.#context;
+    const { broadcaster: clientId, fileOffset: offset, group, queueId, topic } = request;
+    if (clientId === undefined || offset === undefined || group === TOOLS_GROUP) return;
+    if (state.featureLevel < LEVEL_OF.staleFiles || isStaleFile(state, request)) return;
+    checkClientId(clientId);
+    queueOf(state, request);
+    await metadata.groupForReceive(group);
+    await subscribers.noteReader({ group, topic, clientId });
+    const command = { kind: 'staleFilePut', group, topic, clientId, queueId, offset } as const;
+    await proposer.proposeCommand(proposer.requireTerm(), command);
   }
 
   retryHandlers(): Handlers<'retryReaders' | 'retryRedeliver' | 'copySource'> {

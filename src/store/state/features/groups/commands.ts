@@ -17,6 +17,7 @@ import { queueLocks } from '../consumers/queue-locks.ts';
 import { queueResets } from '../consumers/queue-resets.ts';
 import { readers } from '../consumers/readers.ts';
 import { restorePoints } from '../consumers/restore-points.ts';
+import { staleFiles } from '../consumers/stale-files.ts';
 import { endLetterRun } from '../dead-letters/letter-runs.ts';
 import { defineCommand } from '../define-command.ts';
 import { assignGroupId, releaseGroupId } from '../ids/local-ids.ts';
@@ -115,8 +116,10 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
     forgetLiteReader(tables, group);
     endLetterRun(tables, group);
     if (withOffsets) tables.of(formerQueues).clear({ group });
-    for (const { topicNumber } of [...tables.of(readers).rows({ group })])
+    for (const { topicNumber } of [...tables.of(readers).rows({ group })]) {
       tables.of(restorePoints).clear({ topicNumber, group });
+      tables.of(staleFiles).clear({ topicNumber, group });
+    }
     tables.of(readers).clear({ group });
     const [anyRelease] = tables.of(spanReleases).rows();
     for (const topicNumber of tables.consumerOffsets.topicNumbersOf(group)) {

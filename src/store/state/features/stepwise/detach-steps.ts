@@ -12,6 +12,7 @@ import { keepFormerQueues } from '../consumers/former-queues.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';
 import { readers } from '../consumers/readers.ts';
 import { restorePoints } from '../consumers/restore-points.ts';
+import { staleFiles } from '../consumers/stale-files.ts';
 import { defineCommand } from '../define-command.ts';
 import { forgetOffsets } from '../groups/commands.ts';
 import { abandonTopic } from '../keeping/needs.ts';
@@ -67,6 +68,7 @@ export const groupLeave = defineCommand(groupLeaveFormat, {
       if (tables.groups.get(group) !== null) abandonTopic(tables, topic, place.offset);
       tables.subscribers.delete(group, topic);
       tables.of(restorePoints).clear(key);
+      tables.of(staleFiles).clear(key);
       tables.of(readers).clear({ group, topic });
       tables.of(spanReleases).clear(key);
       if (withOffsets && hasOffset) forgetOffsets(tables, key);
