@@ -13,6 +13,8 @@ const PROGRAMS = {
 export type Protocol = keyof typeof PROGRAMS;
 
 const SMALL_VM = ['-Xmx512m', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'];
+/** With no more threads than brokers, transaction checks can deadlock the gRPC producer (docs/messages.md). */
+const CORES = '-XX:ActiveProcessorCount=8';
 const STEP_TIMEOUT_MS = 120_000;
 
 export interface ClientOptions {
@@ -42,7 +44,7 @@ export async function startClient(options: ClientOptions): Promise<Client> {
   const java = new JavaProcess(
     { after: (release) => void releases.unshift(release) },
     await javaLibraries([artifact], sources),
-    { main: 'Traffic', args: [...args, `${options.sendsPerSecond}`], vm: SMALL_VM },
+    { main: 'Traffic', args: [...args, `${options.sendsPerSecond}`], vm: [...SMALL_VM, CORES] },
   );
   const lines = createInterface({ input: java.child.stdout }).on('line', options.onLine);
   const said = (word: string) =>
