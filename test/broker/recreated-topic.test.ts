@@ -154,6 +154,22 @@ test('a stale file is remembered although the consumer group is younger than the
   deepEqual(await restarted(), FIVE);
 });
 
+test('a stale file is remembered when the topic is created a third time', async (t) => {
+  const { clock, create, join, remove, sendMany } = await open(t);
+  await sendMany('old', 3);
+  const member = await join({ messageModel: 'BROADCASTING' });
+  for (let count = 0; count < 2; count++) {
+    await member.consume();
+    await clock.advanceSettling(1_000);
+    await remove();
+    await create();
+  }
+  deepEqual([await member.consume(), member.offset], [[], 0]);
+  await sendMany('new', 5);
+  const restarted = Object.assign(await join({ messageModel: 'BROADCASTING' }), { offset: 3 });
+  deepEqual(await restarted.consume(), FIVE);
+});
+
 test('a broadcasting member that rests at the offset of its stale file is not sent back', async (t) => {
   const { clock, create, join, remove, sendMany } = await open(t);
   await sendMany('old', 5);

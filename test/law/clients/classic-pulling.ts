@@ -40,6 +40,8 @@ interface Queue extends MessageQueue {
   /** The end of the work on the messages so far, where they are consumed in order. */
   work: Promise<void>;
   isDropped: boolean;
+  /** A broadcasting member had no offset in its file, and no pull has been answered since. */
+  isUnfiled: boolean;
 }
 
 export class ClassicPulling {
@@ -125,15 +127,16 @@ export class ClassicPulling {
     const fromMs = this.#member.program.nowMs;
     const next = await this.#savedOffset(wanted);
     if (next === null) return;
+    const { localOffsets, program, reader } = this.#member;
     const queue: Queue = {
       ...wanted,
       next,
       open: new Set<number>(),
       work: Promise.resolve(),
       isDropped: false,
+      isUnfiled: reader.isBroadcasting && !localOffsets.has(key),
     };
     this.#queues.set(key, queue);
-    const { program, reader } = this.#member;
     const { ledger, random } = program.world;
     const where = { reader, topic: queue.topic, queueId: queue.queueId };
     if (reader.start !== undefined || reader.isBroadcasting)
@@ -223,7 +226,7 @@ export class ClassicPulling {
 
   /** @returns false: it failed */
   async #pull(queue: Queue): Promise<boolean> {
-    const { filter, program, reader } = this.#member;
+    const { filter, localOffsets, program, reader } = this.#member;
     const { brokerName, topic, queueId } = queue;
     const isLite = this.#style === 'litePull';
     const { wire } = this.#listener;
@@ -260,6 +263,9 @@ export class ClassicPulling {
     if (answer.code === CODE.success) program.beforeMessages?.();
     if (!program.isAlive) return false;
     queue.next = Number(next);
+    // The real client files no start that the broker has corrected.
+    if (queue.isUnfiled) localOffsets.set(keyOf(queue), Math.min(fields.queueOffset, queue.next));
+    queue.isUnfiled = false;
     const offsets = { fromOffset: fields.queueOffset, toOffset: queue.next };
     program.world.ledger.advanced({ reader, topic, queueId, fromMs: askedMs, ...offsets });
     if (answer.fields.get('suggestWhichBrokerId') === '0') this.#atSlave.delete(keyOf(queue));

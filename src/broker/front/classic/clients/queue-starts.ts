@@ -62,8 +62,9 @@ export class QueueStarts {
     return this.#get(connection, `moved ${keyOf(queue)}`) !== undefined;
   }
 
-  /** The member reads the queue again. */
+  /** The member reads the queue, and files its offset. */
   noteServed(connection: object, queue: GroupQueue): void {
+    this.#entries.get(connection)?.delete(`told ${queue.queueId} ${queue.topic}`);
     if (this.wasMoved(connection, queue))
       this.#set(connection, `moved ${keyOf(queue)}`, 0, Number.POSITIVE_INFINITY);
   }

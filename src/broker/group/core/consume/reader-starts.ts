@@ -82,7 +82,7 @@ export function owedFromMsIn(
 
 export function isStaleFile(state: DerivedState, request: OffsetGetRequest): boolean {
   const { broadcaster: clientId = '', fileOffset, group, queueId, topic } = request;
-  const key = { topicNumber: state.topicNumber(topic), group, clientId, queueId };
+  const key = { group, topic, clientId, queueId };
   return fileOffset !== undefined && state.rows(staleFiles).get(key)?.offset === fileOffset;
 }
 

@@ -233,7 +233,7 @@ export class Pulling {
     return { ...saved, ...(await this.#starts.knownAnywhere(request)) };
   }
 
-  /** The member may be new. Its row as a reader bounds the number of members, and leads a deletion to this one. */
+  /** The member may be new. Its row as a reader bounds the number of members. */
   async #noteStaleFile(request: OffsetGetRequest): Promise<void> {
     const { metadata, proposer, state, subscribers } = this.#context;
     const { broadcaster: clientId, fileOffset: offset, group, queueId, topic } = request;

@@ -9,6 +9,7 @@ import { field, list, text, u32, u64 } from '../../../../protocol/wire/record-fi
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
 import { defineCommand } from '../define-command.ts';
+import { staleFiles } from './stale-files.ts';
 
 /** Bits of `traits`. Stored in the log, so they must never change. */
 export const TRAIT = {
@@ -90,7 +91,10 @@ export const readerPut = defineCommand(readerPutFormat, {
     if (tables.groups.get(group) === null || topicNumber === undefined)
       return { kind: 'readerPut' };
     const rows = tables.of(readers);
-    for (const each of forgotten) rows.delete({ group, ...each });
+    for (const each of forgotten) {
+      rows.delete({ group, ...each });
+      tables.of(staleFiles).clear({ group, ...each });
+    }
     const known = rows.get({ group, topic, clientId });
     const merged = (name: 'ownQueues' | 'fixedQueues'): string => {
       const before = known?.topicNumber === topicNumber ? known[name] : '';

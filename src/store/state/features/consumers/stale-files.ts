@@ -1,6 +1,8 @@
 /**
  * The Java client never lowers the offset in a broadcasting member's file. A member that was sent back from that offset, for
- * example because its topic was created again, presents it at every start until it has read past it. The offsets are shown ones.
+ * example because its topic was created again, presents it at every start until it has read past it.
+ *
+ * The offsets are shown ones. The rows outlive the topic, as the file does, and go with the member's row in readers.ts.
  */
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
@@ -13,13 +15,8 @@ export const staleFiles = defineTable({
   prefix: numberedTable(18),
   name: 'stale files',
   since: LEVEL_OF.staleFiles,
-  topicAt: 'first',
-  keyColumns: {
-    topicNumber: u32Column,
-    group: textColumn,
-    clientId: textColumn,
-    queueId: u32Column,
-  },
+  topicAt: null,
+  keyColumns: { group: textColumn, topic: textColumn, clientId: textColumn, queueId: u32Column },
   valueColumns: { offset: u64Column },
 });
 
@@ -39,10 +36,9 @@ const staleFilePutFormat = commandFormat(
 export const staleFilePut = defineCommand(staleFilePutFormat, {
   summary: 'records that a broadcasting member has not read up to the offset in its file',
   apply: (tables, command): { readonly kind: 'staleFilePut' } => {
-    const { clientId, group, offset, queueId } = command;
-    const topicNumber = tables.topics.get(command.topic)?.number;
-    if (topicNumber !== undefined && tables.groups.get(group) !== null)
-      tables.of(staleFiles).put({ topicNumber, group, clientId, queueId, offset });
+    const { clientId, group, offset, queueId, topic } = command;
+    if (tables.groups.get(group) !== null)
+      tables.of(staleFiles).put({ group, topic, clientId, queueId, offset });
     return { kind: 'staleFilePut' };
   },
   digest: (words) => words.u32(154),

@@ -116,10 +116,9 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
     forgetLiteReader(tables, group);
     endLetterRun(tables, group);
     if (withOffsets) tables.of(formerQueues).clear({ group });
-    for (const { topicNumber } of [...tables.of(readers).rows({ group })]) {
+    for (const { topicNumber } of [...tables.of(readers).rows({ group })])
       tables.of(restorePoints).clear({ topicNumber, group });
-      tables.of(staleFiles).clear({ topicNumber, group });
-    }
+    tables.of(staleFiles).clear({ group });
     tables.of(readers).clear({ group });
     const [anyRelease] = tables.of(spanReleases).rows();
     for (const topicNumber of tables.consumerOffsets.topicNumbersOf(group)) {

@@ -68,7 +68,7 @@ export const groupLeave = defineCommand(groupLeaveFormat, {
       if (tables.groups.get(group) !== null) abandonTopic(tables, topic, place.offset);
       tables.subscribers.delete(group, topic);
       tables.of(restorePoints).clear(key);
-      tables.of(staleFiles).clear(key);
+      tables.of(staleFiles).clear({ group, topic });
       tables.of(readers).clear({ group, topic });
       tables.of(spanReleases).clear(key);
       if (withOffsets && hasOffset) forgetOffsets(tables, key);
