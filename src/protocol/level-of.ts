@@ -92,6 +92,8 @@ export const LEVEL_OF = {
   /** The node that has handed a delivery to a push consumer asks for its renewal. */
   vouchedRenewal: 5,
 
+  /** The deletion of a consumer group keeps no offsets where it has only broadcast. */
+  broadcastOffsets: 6,
   /** A setting lists properties that may differ between the sends of a once key. */
   ignoredProperties: 6,
   /** Nodes take a list of cluster keys, and a secret can be encrypted again. */

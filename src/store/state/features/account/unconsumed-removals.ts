@@ -104,10 +104,10 @@ export function closeTopicAccounts(tables: Tables, topic: Topic, occasion: Occas
   tables.topicAccounts.drop(topicNumber);
 }
 
-/** Call this before the group is deleted. The group keeps its account wherever it keeps its offsets. */
+/** Call this before the group is deleted. It keeps its account in the topics where its offsets are `kept`. */
 export function closeGroupAccounts(
   tables: Tables,
-  { group, withOffsets }: { readonly group: string; readonly withOffsets: boolean },
+  { group, kept }: { readonly group: string; readonly kept: ReadonlySet<number> },
   occasion: Occasion,
 ): void {
   if (tables.calendar.present.period === 0) return;
@@ -116,9 +116,8 @@ export function closeGroupAccounts(
     ({ topic }) => tables.topics.get(topic)?.number ?? [],
   );
   for (const topicNumber of new Set([...withOffset, ...subscribed])) {
-    const isKept = withOffset.has(topicNumber) && !withOffsets;
     // Rows of a deleted topic may or may not be purged by now.
-    if (isKept || tables.topics.byNumber(topicNumber) === null) continue;
+    if (kept.has(topicNumber) || tables.topics.byNumber(topicNumber) === null) continue;
     closeGroupAccount(tables, { topicNumber, group }, occasion);
   }
 }

@@ -108,7 +108,9 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
   summary: 'deletes a consumer group, with or without its offsets',
   apply: (tables, command, place): GroupDeletedResult => {
     const { group, withOffsets } = command;
-    closeGroupAccounts(tables, command, occasionOf(tables, command, 'groupDeleted', place));
+    const numbers = withOffsets ? [] : [...tables.consumerOffsets.topicNumbersOf(group)];
+    const kept = new Set(numbers.filter((each) => !hasOnlyBroadcast(tables, group, each)));
+    closeGroupAccounts(tables, { group, kept }, occasionOf(tables, command, 'groupDeleted', place));
     const existed = tables.groups.delete(group);
     if (existed) abandonTopicsOf(tables, group, place.offset);
     tables.of(exclusiveGroups).delete({ group });
@@ -124,13 +126,21 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
     for (const topicNumber of tables.consumerOffsets.topicNumbersOf(group)) {
       // Releases are cleared even if the offsets stay: an earlier owner of the queue may have dropped its own, and deliver again.
       if (anyRelease !== undefined) tables.of(spanReleases).clear({ topicNumber, group });
-      if (withOffsets) forgetOffsets(tables, { topicNumber, group });
+      if (!kept.has(topicNumber)) forgetOffsets(tables, { topicNumber, group });
     }
     releaseGroupId(tables, group);
     return { kind: 'groupDeleted', existed };
   },
   digest: (words, { existed }) => words.u32(existed ? 64 : 63),
 });
+
+/** The offsets of such a group only mark its queues as pulled. Without its subscription they would pass for a clustering group's. */
+export function hasOnlyBroadcast(tables: Tables, group: string, topicNumber: number): boolean {
+  if (tables.admin.featureLevel < LEVEL_OF.broadcastOffsets) return false;
+  const topic = tables.topics.byNumber(topicNumber)?.config.topic;
+  if (topic === undefined || !tables.subscribers.isBroadcasting(group, topic)) return false;
+  return tables.of(readers).get({ group, topic, clientId: '' }) === null;
+}
 
 export function forgetOffsets(tables: Tables, key: AccountKey): void {
   tables.consumerOffsets.forgetGroup(key.group, key.topicNumber);

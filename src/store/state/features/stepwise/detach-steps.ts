@@ -14,7 +14,7 @@ import { readers } from '../consumers/readers.ts';
 import { restorePoints } from '../consumers/restore-points.ts';
 import { staleFiles } from '../consumers/stale-files.ts';
 import { defineCommand } from '../define-command.ts';
-import { forgetOffsets } from '../groups/commands.ts';
+import { forgetOffsets, hasOnlyBroadcast } from '../groups/commands.ts';
 import { abandonTopic } from '../keeping/needs.ts';
 import { spanReleases } from '../placement/span-releases.ts';
 
@@ -64,14 +64,15 @@ export const groupLeave = defineCommand(groupLeaveFormat, {
       if (topicNumber === undefined) continue;
       const key = { topicNumber, group };
       const hasOffset = tables.consumerOffsets.hasOffsetIn(group, topicNumber);
-      if (withOffsets || !hasOffset) closeGroupAccount(tables, key, occasion);
+      const isKept = hasOffset && !withOffsets && !hasOnlyBroadcast(tables, group, topicNumber);
+      if (!isKept) closeGroupAccount(tables, key, occasion);
       if (tables.groups.get(group) !== null) abandonTopic(tables, topic, place.offset);
       tables.subscribers.delete(group, topic);
       tables.of(restorePoints).clear(key);
       tables.of(staleFiles).clear({ group, topic });
       tables.of(readers).clear({ group, topic });
       tables.of(spanReleases).clear(key);
-      if (withOffsets && hasOffset) forgetOffsets(tables, key);
+      if (hasOffset && !isKept) forgetOffsets(tables, key);
     }
     return { kind: 'groupLeave' };
   },
