@@ -4,6 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { deflateSync, gzipSync } from 'node:zlib';
 import { viewOf } from '../../src/base/bytes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
+import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { freePorts } from '../../src/io/node/ports.ts';
 import {
   decodeMessageRecord,
@@ -247,6 +248,24 @@ test('who asks for an offset while there is no leader is cut off, and told nothi
   });
   while (answer === undefined) await clock.advanceSettling(1_000);
   equal(answer, null);
+});
+
+test('a pull that no leader serves is not answered at once', async (t) => {
+  let onRefusal = () => {};
+  const refused = new Promise<void>((resolve) => {
+    onRefusal = resolve;
+  });
+  const call = async () => {
+    onRefusal();
+    throw new BrokerError('timeout', 'This broker group was restored.');
+  };
+  const { clock, connect } = await openClassic(t, { around: (own) => ({ ...own, call }) });
+  const client = await connect();
+  const waiting = pull(client, 0, { sysFlag: SUBSCRIPTION | SUSPEND, suspendTimeoutMillis: 9_000 });
+  await refused;
+  equal(await Promise.race([waiting, pull(client, 0).then(() => 'later')]), 'later');
+  await clock.advanceSettling(500);
+  equal((await waiting).code, CODE.pullNotFound);
 });
 
 test('bodies go out compressed as they came, if their consumer can expand them', async (t) => {

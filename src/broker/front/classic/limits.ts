@@ -64,6 +64,8 @@ export const REMOTING_LIMITS = {
   notificationPauseMs: 500,
   /** Time added to the wait of a pull; long enough for an election. */
   pullSlackMs: 5_000,
+  /** A pull that may wait, and that no leader serves, is not answered sooner. */
+  failedPullMsMin: 500,
   /** Minimum time between saves of a consumer offset that arrives with pulls. */
   commitPeriodMs: 1_000,
   /** Queues per connection for which the last save is remembered. */

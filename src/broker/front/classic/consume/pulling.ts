@@ -1,6 +1,7 @@
 /** Pulls: a consumer reads a queue at an offset of its choice, and may save the consumer offset with the request. */
 
 import { QueueOffset } from '../../../../base/units.ts';
+import { pause } from '../../../../io/pause.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { type ExtValues, readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import { PULL, PULL_FLAG } from '../../../../protocol/remoting/requests.ts';
@@ -76,6 +77,8 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     ...(isSeeking && { isSeeking }),
     ...(isResuming && isOrBecomesMember && { isResuming }),
   };
+  const { clock } = environment;
+  const emptyAtMs = clock.monotonicMs() + Math.min(waitMs, LIMITS.failedPullMsMin);
   try {
     const context = {
       ...within(environment, peer, waitMs + LIMITS.pullSlackMs),
@@ -98,6 +101,9 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
   } catch (error) {
     // There is no leader at the moment. After an error the client would back off for several more seconds.
     if (!(error instanceof BrokerError) || error.code !== 'timeout') throw error;
+    // A restored broker group refuses at once, and the client repeats an empty pull without a pause.
+    const leftMs = emptyAtMs - clock.monotonicMs();
+    if (leftMs > 0) await pause(clock, leftMs, peer.polling);
     const range = { queueMin: QueueOffset(0), queueEnd: queueOffset };
     return answerOf({
       kind: 'pulled',
