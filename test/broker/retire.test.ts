@@ -13,7 +13,10 @@ import { brokerGroups } from '../../src/store/state/features/placement/broker-gr
 import { listedGroups } from '../../src/store/state/features/placement/listed-groups.ts';
 import { DEDUP_WINDOW_MS } from '../../src/store/state/limits.ts';
 import { GROUP, outgoing, receiveRequest, TOPIC } from './broker-fixture.ts';
+import { openClassicAt } from './classic-client.ts';
+import { ClassicMember } from './classic-member.ts';
 import { pullAt } from './follower-scene.ts';
+import type { BrokerGroup } from './groups-fixture.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
 import { finished, keyOfQueue } from './moved-scene.ts';
 
@@ -161,6 +164,39 @@ test('it does not wait for a group that broadcasts now, and that another broker 
     await finished(groups, b.serve(pull, 'pulled'));
   }
   equal(await carryOut(B), null);
+});
+
+test('a deleted broadcasting group leaves no offsets that a move could take for a subscription', async (t) => {
+  const { a, create, groups } = await aCluster(t);
+  await create(1, false);
+  for (const member of [{ broadcaster: 'one' }, { group: 'clustering' }]) {
+    const pull = pullAt(0, { ...member, allowsFollower: false });
+    await finished(groups, a.serve(pull, 'pulled'));
+    await a.commit({ kind: 'groupDelete', group: pull.group, withOffsets: false });
+  }
+  const { state } = a.replica;
+  deepEqual([state.topicsOf(GROUP), state.topicsOf('clustering')], [[], [TOPIC]]);
+});
+
+test('the successor of a home sends a broadcasting member back from the stale offset in its file', async (t) => {
+  const { a, b, carryOut, clock, create, run, send } = await aCluster(t);
+  await create(1, false);
+  equal(await carryOut(moveTo('broker-b')), null);
+  equal(await carryOut(moveTo('broker-b', { makesFixed: true })), null);
+  const restartedAt = async (group: BrokerGroup) => {
+    const client = await (await openClassicAt(t, group))();
+    const member = new ClassicMember(client, { messageModel: 'BROADCASTING' });
+    await member.heartbeat();
+    return Object.assign(member, { offset: 2 }).consume();
+  };
+  deepEqual(await restartedAt(b), []);
+  await run();
+  equal(await carryOut(moveTo('broker-a')), null);
+  equal(await carryOut(B), null);
+  await clock.advanceSettling(PULL_LIMITS.formerRouteMs);
+  const names = ['one', 'two', 'three'];
+  for (const messageId of names) await send(a, { messageId });
+  deepEqual(await restartedAt(a), names);
 });
 
 test('a cancel opens the spread topics again that the retirement has closed, and no others', async (t) => {

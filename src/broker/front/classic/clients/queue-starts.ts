@@ -44,9 +44,12 @@ export class QueueStarts {
     this.#set(connection, `told ${queueId} ${topic}`, offset, READERS.startQuestionMs);
   }
 
-  /** Whether the client has just got this offset from the broker, and so not from its memory or file. */
-  wasTold(connection: object, { queueId, topic }: Queue, offset: number): boolean {
-    return this.#get(connection, `told ${queueId} ${topic}`) === offset;
+  /** Whether the client has just got this offset from the broker. That holds once: any answer may put it into the file. */
+  takeTold(connection: object, { queueId, topic }: Queue, offset: number): boolean {
+    const key = `told ${queueId} ${topic}`;
+    const told = this.#get(connection, key);
+    this.#entries.get(connection)?.delete(key);
+    return told === offset;
   }
 
   /** A broadcasting member was told to drop the queue, and will return with the offset in its file. */
@@ -62,9 +65,8 @@ export class QueueStarts {
     return this.#get(connection, `moved ${keyOf(queue)}`) !== undefined;
   }
 
-  /** The member reads the queue, and files its offset. */
+  /** The member reads the queue again. */
   noteServed(connection: object, queue: GroupQueue): void {
-    this.#entries.get(connection)?.delete(`told ${queue.queueId} ${queue.topic}`);
     if (this.wasMoved(connection, queue))
       this.#set(connection, `moved ${keyOf(queue)}`, 0, Number.POSITIVE_INFINITY);
   }

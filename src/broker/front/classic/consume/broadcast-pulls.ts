@@ -23,7 +23,7 @@ export async function pullAsBroadcaster(
   context: CallContext,
 ): Promise<Pulled> {
   const { broadcaster, brokerName, group, queueId, queueOffset, topic, topicNumber } = request;
-  const isTold = starts.wasTold(peer, request, queueOffset);
+  const isTold = starts.takeTold(peer, request, queueOffset);
   const wasMoved = starts.wasMoved(peer, request);
   const mayBeFromFile = queueOffset > 0 && !isTold && (topicNumber === undefined || wasMoved);
   const needsCheck = mayBeFromFile || !starts.isChecked(peer, request);

@@ -77,13 +77,24 @@ export function owedFromMsIn(
   const hasBegun = ((begunQueueBits(state, groupId, key) >> BigInt(queueId)) & 1n) === 1n;
   if (!hasBegun) return owedFromMs(state, key) ?? time.nowMs() + 1;
   // Its first message may have been stored in the millisecond in which it began.
-  return isStaleFile(state, request) ? Math.max(0, (owedFromMs(state, key) ?? 0) - 1) : null;
+  return mayBeStale(state, groupId, key, request)
+    ? Math.max(0, (owedFromMs(state, key) ?? 0) - 1)
+    : null;
 }
 
-export function isStaleFile(state: DerivedState, request: OffsetGetRequest): boolean {
-  const { broadcaster: clientId = '', fileOffset, group, queueId, topic } = request;
-  const key = { group, topic, clientId, queueId };
-  return fileOffset !== undefined && state.rows(staleFiles).get(key)?.offset === fileOffset;
+/** The successor of a fixed topic's home knows that a member's file is stale, but learns the offsets only from the member. */
+function mayBeStale(
+  state: DerivedState,
+  here: string,
+  key: ReaderKey,
+  { fileOffset, queueId }: OffsetGetRequest,
+): boolean {
+  if (fileOffset === undefined) return false;
+  const row = state.rows(staleFiles).get({ ...key, queueId });
+  if (row !== null) return row.offset === fileOffset;
+  const layout = state.layout(key.topic);
+  const traits = state.rows(readers).get(key)?.traits ?? 0;
+  return isFixed(layout) && layout.placement.home !== here && (traits & TRAIT.staleFile) !== 0;
 }
 
 /** @throws BrokerError badRequest */
@@ -140,7 +151,8 @@ export function readersToTell(
   const told = [...state.rows(readers).rows({ group, topic })].map((row) => {
     const bits = isFixed(state.layout(topic)) ? begunQueueBits(state, here, row) : 0n;
     const { clientId, sinceMs, traits } = row;
-    return { clientId, sinceMs, traits: traits & TRAIT.orderly, fixedQueues: digitsOf(bits) };
+    const shared = traits & (TRAIT.orderly | TRAIT.staleFile);
+    return { clientId, sinceMs, traits: shared, fixedQueues: digitsOf(bits) };
   });
   const isBroadcasting = state.pulling.isBroadcasting(group, topic) === true;
   if (told.length > 0 || isBroadcasting) return told;

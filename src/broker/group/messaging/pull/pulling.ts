@@ -9,11 +9,13 @@ import type {
 } from '../../../../protocol/requests/pull.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
 import { popModes } from '../../../../store/state/features/consumers/pop-modes.ts';
+import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
+import { staleFiles } from '../../../../store/state/features/consumers/stale-files.ts';
 import { type AnswerTo, BrokerError, type PopModeRequest } from '../../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../../common/limits/cluster.ts';
 import { checkGroupName, groupOfRetryTopic, TOOLS_GROUP } from '../../../common/names.ts';
 import type { Meters } from '../../../common/quota-meters.ts';
-import { checkClientId, isStaleFile, sinceMsOf } from '../../core/consume/reader-starts.ts';
+import { checkClientId, sinceMsOf } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { decided, type Handlers, read, type ServeContext } from '../../core/leader/handlers.ts';
 import { firstStoredFrom, queueOf } from '../../core/messages/queues.ts';
@@ -238,12 +240,14 @@ export class Pulling {
     const { metadata, proposer, state, subscribers } = this.#context;
     const { broadcaster: clientId, fileOffset: offset, group, queueId, topic } = request;
     if (clientId === undefined || offset === undefined || group === TOOLS_GROUP) return;
-    if (state.featureLevel < LEVEL_OF.staleFiles || isStaleFile(state, request)) return;
+    if (state.featureLevel < LEVEL_OF.staleFiles) return;
+    const key = { group, topic, clientId, queueId };
+    if (state.rows(staleFiles).get(key)?.offset === offset) return;
     checkClientId(clientId);
     queueOf(state, request);
     await metadata.groupForReceive(group);
-    await subscribers.noteReader({ group, topic, clientId });
-    const command = { kind: 'staleFilePut', group, topic, clientId, queueId, offset } as const;
+    await subscribers.noteReader({ group, topic, clientId, traits: TRAIT.staleFile });
+    const command = { kind: 'staleFilePut', ...key, offset } as const;
     await proposer.proposeCommand(proposer.requireTerm(), command);
   }
 

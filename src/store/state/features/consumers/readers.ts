@@ -33,6 +33,8 @@ export const TRAIT = {
   selfPlaced: 256,
   /** The reader has pulled a deleted topic of this name, although its row is younger than that. */
   formerTopic: 512,
+  /** Some broker group has a row for this broadcasting member in stale-files.ts. */
+  staleFile: 1024,
 } as const;
 
 export const readers = defineTable({
