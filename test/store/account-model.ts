@@ -54,6 +54,8 @@ class Books {
   readonly counts: Mutable<TopicCounts> = { ...NO_TOPIC_COUNTS };
   readonly groups = new Map<string, Mutable<GroupCounts>>();
   readonly broadcasting = new Set<string>();
+  /** The groups that have had a clustering member. */
+  readonly clustering = new Set<string>();
   /** The groups that read its lite topics in another broker group. */
   readonly liteReaders = new Set<string>();
 }
@@ -144,6 +146,7 @@ export class AccountModel {
       const lists = groups.map((group) => [group, unfinishedOf(topic, group)] as const);
       return { name, topic, lists, retained: retainedIn(topic) };
     });
+    if (command.kind === 'groupDelete') this.#dropBroadcastOffsets(command.group);
     const result = this.#model.command(command, place);
     this.#note(command, result);
     this.#noteLiteReaders(command);
@@ -152,6 +155,15 @@ export class AccountModel {
       counts[EXPIRIES.includes(causeOf(command)) ? 'expired' : 'purged'] +=
         retained - retainedIn(topic);
       for (const [group, before] of lists) this.#compare(command, [name, topic], group, before);
+    }
+  }
+
+  #dropBroadcastOffsets(group: string): void {
+    for (const topic of this.#model.topics.values()) {
+      const { broadcasting, clustering } = this.#booksOf(topic);
+      if (clustering.delete(group) || !broadcasting.has(group)) continue;
+      for (const key of topic.progress.keys())
+        if (key.startsWith(`${group}/`)) topic.progress.delete(key);
     }
   }
 
@@ -186,8 +198,10 @@ export class AccountModel {
   #note(command: Command, result: unknown): void {
     const topic = 'topic' in command ? this.#model.topics.get(command.topic) : undefined;
     if (topic === undefined) return;
-    const { broadcasting, counts, groups } = this.#booksOf(topic);
+    const { broadcasting, clustering, counts, groups } = this.#booksOf(topic);
     const isKnown = 'group' in command && this.#model.groups.has(command.group);
+    if (command.kind === 'readerPut' && isKnown && command.clientId === '')
+      clustering.add(command.group);
     if (command.kind === 'subscriptionPut' && isKnown) {
       broadcasting[command.isBroadcasting ? 'add' : 'delete'](command.group);
       if (!command.isBroadcasting) this.#open(topic, command.group);
