@@ -68,6 +68,20 @@ test('a new broadcasting member gets nothing from the home until it has read eac
   deepEqual(await read(a, 3), ['B3']);
 });
 
+test('what a broadcasting member has pulled of a deleted topic does not end the wait for it', async (t) => {
+  const { a, ask, b, carryOut, clock, create, pull, run } = await openSpread(t);
+  await clock.advanceSettling(PULL_LIMITS.silenceMsMax);
+  const member = { broadcaster: 'c1', isFirst: true };
+  await pull(b, 2, member);
+  await ask({ kind: 'topicDelete', topic: TOPIC });
+  await create(1, false);
+  await pull(a, 0, member);
+  await run(READERS.clockSkewMs);
+  await a.send({ messageId: 'A0' }, { messageId: 'A1' });
+  await b.send({ messageId: 'B0' });
+  match((await carryOut(CONVERSION)) ?? '', /broadcasting consumer.* in broker-b/);
+});
+
 test('an orderly POP consumer waits too, and a cancel ends the wait', async (t) => {
   const { a, ask, cancel, carryOut, groups, run } = await openSpread(t);
   const pop = async (group: string, isInQueueOrder: boolean) =>

@@ -32,6 +32,7 @@ export interface SubscribersOptions {
 interface BroadcastPull extends GroupQueue {
   readonly clientId: string;
   readonly queueOffset: QueueOffset;
+  readonly topicNumber: number;
   /** Time of the pull, on the monotonic clock. */
   readonly atMs: number;
 }
@@ -108,7 +109,8 @@ export class Subscribers {
     const atMs = this.#options.clock.monotonicMs();
     const key = `${queueId} ${group} ${topic} ${clientId}`;
     this.#broadcastPulls.delete(key);
-    this.#broadcastPulls.set(key, { clientId, group, topic, queueId, queueOffset, atMs });
+    const place = { topic, topicNumber: this.#options.state.topicNumber(topic), queueId };
+    this.#broadcastPulls.set(key, { clientId, group, ...place, queueOffset, atMs });
     for (const [oldest, pull] of this.#broadcastPulls) {
       const isRunning = atMs - pull.atMs <= LIMITS.silenceMsMax;
       if (isRunning && this.#broadcastPulls.size <= LIMITS.broadcastQueuesMax) break;
@@ -126,8 +128,14 @@ export class Subscribers {
   /** The last pull of each running broadcasting member and queue of the topic. */
   broadcastPullsOf(topic: string): readonly BroadcastPull[] {
     const fromMs = this.#options.clock.monotonicMs() - LIMITS.silenceMsMax;
+    return this.#pullsSince(fromMs).filter((pull) => pull.topic === topic);
+  }
+
+  /** An offset in a deleted topic says nothing about the next one of that name. */
+  #pullsSince(fromMs: number): readonly BroadcastPull[] {
+    const { state } = this.#options;
     return [...this.#broadcastPulls.values()].filter(
-      (pull) => pull.topic === topic && pull.atMs >= fromMs,
+      ({ atMs, topic, topicNumber }) => atMs >= fromMs && topicNumber === state.topicNumber(topic),
     );
   }
 
@@ -138,8 +146,7 @@ export class Subscribers {
   *unpulledOffsets(sinceMs: number): Generator<number> {
     const { clock, state } = this.#options;
     const fromMs = Math.max(sinceMs, clock.monotonicMs() - LIMITS.silenceMsMax);
-    const pulls = [...this.#broadcastPulls.values()].filter(({ atMs }) => atMs >= fromMs);
-    for (const { topic, queueId, queueOffset } of pulls) {
+    for (const { topic, queueId, queueOffset } of this.#pullsSince(fromMs)) {
       const { min } = state.queueRange(topic, queueId);
       const unit = state.queueUnit(topic, queueId, QueueOffset(Math.max(queueOffset, min)));
       yield unit?.physicalOffset ?? Number.POSITIVE_INFINITY;
