@@ -70,6 +70,14 @@ export class Onlooker {
     if (topicId === '' || this.#fixedIds.has(topicId)) return;
     this.#fixedIds.add(topicId);
     const brokerGroups = GROUP_NAMES.filter((name) => name !== spans[0]?.brokerGroup);
-    this.#ledger.decisions.push({ kind: 'leftBehind', topic, brokerGroups, ...span });
+    const { decisions } = this.#ledger;
+    // The command may have begun before this topic of the name existed.
+    const deletedMs = decisions.flatMap((each) =>
+      each.kind === 'topicDeletion' && each.topic === topic && each.untilMs <= span.untilMs
+        ? each.untilMs
+        : [],
+    );
+    const fromMs = Math.max(span.fromMs, ...deletedMs);
+    decisions.push({ kind: 'leftBehind', topic, brokerGroups, ...span, fromMs });
   }
 }
