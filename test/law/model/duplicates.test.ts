@@ -57,6 +57,17 @@ test('a try may be stored after another one has waited in vain, and was refused 
   deepEqual([verdictOf(1_500), verdictOf(100)], [[], ['twice']]);
 });
 
+test('with classic-repeats drop, a retry is stored after one at another broker group got no answer (seed 1104005329)', () => {
+  const verdictOf = (failed: object) => {
+    const { copies, send, story } = storedIn('broker-a', 'broker-a');
+    const [fromMs = 0, untilMs = 0] = copies.map(({ bornMs }) => send.triedMs.get(bornMs)!);
+    const failure = { host: '10.2.0.1', brokerGroup: 'broker-b', node: 'n4', why: '' };
+    send.failures.push({ ...failure, fromMs: fromMs + 1, untilMs, ...failed });
+    return story.verdictOf(judgeDuplicates).join();
+  };
+  deepEqual([{}, { code: 14 }, { brokerGroup: 'broker-a' }].map(verdictOf), ['', 'twice', 'twice']);
+});
+
 test('with classic-repeats store, a retry is stored only after a missing answer, or the silence of the node that gave it', () => {
   const verdictOf = (answer: { code?: number }, who?: { node?: string; brokerGroup?: string }) => {
     const { send, story } = storedIn('broker-a', 'broker-a');

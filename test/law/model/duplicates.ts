@@ -126,11 +126,17 @@ function isInDoubt(
   if (!isClassic(send) || a.bornMs === b.bornMs) return false;
   const [earlier, retry] = a.bornMs < b.bornMs ? [a, b] : [b, a];
   if (hasWaitedInVain(ledger, send, earlier, retry)) return true;
-  if (ledger.classicRepeats === 'drop') return false;
   const [fromMs, retriedMs] = [send.triedMs.get(earlier.bornMs)!, send.triedMs.get(retry.bornMs)!];
   // The broker may have written an OK that never arrived.
   const isUnanswered = ({ code, untilMs }: Failure) =>
     code === undefined && fromMs <= untilMs && untilMs <= retriedMs;
+  if (ledger.classicRepeats === 'drop') {
+    // The receipt is released once, and only the broker group that took it knows what became of its OK.
+    const firstAsked = send.asked[[...send.triedMs.keys()].indexOf(earlier.bornMs)];
+    const mayHaveTaken = (each: Failure) =>
+      each.brokerGroup !== firstAsked && each.fromMs > fromMs && each.untilMs >= earlier.storedMs;
+    return send.failures.some((each) => isUnanswered(each) && mayHaveTaken(each));
+  }
   if (send.failures.some(isUnanswered)) return true;
   const untilMs = Math.max(a.storedMs, b.storedMs);
   const tookIt = send.failures.filter((each) => each.untilMs >= fromMs && each.fromMs < retriedMs);
