@@ -13,7 +13,6 @@ import type { FormerQueuesRequest } from '../../../../protocol/requests/pull.ts'
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import {
   KEY_OF_LOG,
-  KEY_OF_READERS,
   keyOfQueue,
   keyOfSeal,
   restorePoints,
@@ -23,9 +22,9 @@ import { ownSpans } from '../../../../store/state/features/placement/own-spans.t
 import { BrokerError, type PullRequest } from '../../../common/broker-api.ts';
 import { ORDER_GATE, OTHER_GROUPS } from '../../../common/limits/cluster.ts';
 import { TOOLS_GROUP } from '../../../common/names.ts';
-import { checkClientId, owedFromMs, sinceMsOf } from '../../core/consume/reader-starts.ts';
+import { checkClientId } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { firstStoredFrom, type GroupQueue } from '../../core/messages/queues.ts';
+import type { GroupQueue } from '../../core/messages/queues.ts';
 import { groupsConsuming } from '../../core/metadata/group-topics.ts';
 import { type Writer, writePosition } from './position-commands.ts';
 import { hasOffset, type LocalPull } from './pull-scan.ts';
@@ -44,7 +43,11 @@ export async function rewindUnknownGroup(
   await metadata.groupForReceive(group);
   const isStillWanted = () =>
     startOfUnknownGroup(context, queue, at) !== null && state.group(group) !== null;
-  const intent = { kind: 'rewind', queueIds: [queueId], ifNew: firstOwed(state, queue) } as const;
+  const intent = {
+    kind: 'rewind',
+    queueIds: [queueId],
+    ifNew: rewindTargetOf(state, queue),
+  } as const;
   await writePosition(context, queue, { ...intent, isStillWanted });
 }
 
@@ -232,24 +235,16 @@ function startOfUnknownGroup(
   if (queueId >= (state.topic(topic)?.queueCount ?? 0)) return null;
   const to = hasOffset(state, queue)
     ? state.progress(group, topic, queueId).consumerOffset
-    : firstOwed(state, queue);
+    : rewindTargetOf(state, queue);
   return at > to ? to : null;
 }
 
 /**
- * A member may have passed a restored message because it had sent it back, and that copy may be lost. If its subscription
- * is lost too, nothing says where it began.
+ * A member may have passed a restored message because it had sent it back, and that copy may be lost. Its start in the
+ * queue is lost too, and may have been before its subscription.
  */
-function firstOwed(state: DerivedState, queue: GroupQueue): LocalOffset {
-  const { group, topic, queueId } = queue;
-  const first = firstReused(state, queue);
-  const reader = { group, topic, clientId: '' };
-  const knownUntilMs = state.rows(restorePoints).get(KEY_OF_READERS)?.offset;
-  if (knownUntilMs !== undefined && (sinceMsOf(state, reader) ?? Infinity) > knownUntilMs)
-    return state.queueRange(topic, queueId).min;
-  const fromMs = owedFromMs(state, reader);
-  if (fromMs === null) return first;
-  return QueueOffset(Math.min(first, firstStoredFrom(state, topic, queueId, fromMs)));
+function rewindTargetOf(state: DerivedState, { queueId, topic }: GroupQueue): LocalOffset {
+  return state.queueRange(topic, queueId).min;
 }
 
 /** A queue that is newer than the restore may have had a namesake in the lost part. */

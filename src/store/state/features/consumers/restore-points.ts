@@ -58,8 +58,8 @@ export function keyOfSeal(topicNumber: number, queueId: number) {
 /** No topic has this number. */
 export const KEY_OF_LOG = keyOfQueue(0, 0);
 
-/** `offset` is the time of the latest subscription that the restored log has. Later ones may have begun in the lost part. */
-export const KEY_OF_READERS = keyOfQueue(0, 1);
+/** `offset` is the time of the latest subscription that the restored log has. Only version 0.5.0 reads it. */
+const KEY_OF_READERS = keyOfQueue(0, 1);
 
 /** Call this for every audit line that is applied. */
 export function noteRestore(tables: Tables, action: string): void {
