@@ -133,6 +133,13 @@ export class Rejoin {
         `Broker group ${rival} has another history of queue ${queueId} of "${topic}". If that is moving, try again. Otherwise restore a backup from before the last restore in this cluster, or delete the topic.`,
       );
     }
+    // This comes first: once the queue has a span here, a member's save moves its offset past those messages.
+    const leftCount = await passLeftBehind(
+      this.#context,
+      topic,
+      said.map(([group]) => group),
+    );
+    this.#leftCount += leftCount;
     await Promise.all(
       queues.map((evidence, queueId) => this.#catchUp({ topic, topicNumber, queueId }, evidence)),
     );
@@ -140,12 +147,6 @@ export class Rejoin {
       const count = await passAgain(this.#context, topic, new Map(said));
       this.#passedCount += count;
     }
-    const leftCount = await passLeftBehind(
-      this.#context,
-      topic,
-      said.map(([group]) => group),
-    );
-    this.#leftCount += leftCount;
     const spans = queues.flatMap(placedOf);
     if (!catalogue.isHere || spans.length === placement.spans.length) return;
     assertEpochsRise(placement, { ...placement, spans });
