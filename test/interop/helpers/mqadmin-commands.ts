@@ -110,7 +110,7 @@ export const MOVED_ROWS: readonly AdminRow[] = [
   ['topicRoute -t orders', /"brokerName":"broker-a"/],
   ['start', /ids (?<id>\w+) (?<offsetId>\w+)\s+client (?<client>\S+)/],
   ['mq-raft topic move orders --to broker-b', /^/],
-  ['sendMessage -t orders -p fourth -k order-3', /^broker-a +0 +SEND_OK +(?<laterId>\w+)/m],
+  ['sendMessage -t orders -p fourth -k order-3', /^broker-a(\.broker-b-relay)? +0 +SEND_OK +(?<laterId>\w+)/m],
   ['topicStatus -t orders', /^broker-a +0 +0 +4 +20\d\d-/m],
   ['consumerProgress -g billing', /^orders +broker-a +0 +4 +4 +0 /m],
   ['queryMsgById -t orders -i $offsetId', /Keys: +\[order-0\][\s\S]*Queue Offset: +0\b[\s\S]*trackType=CONSUMED/],
