@@ -147,13 +147,16 @@ async function waitsForSlave(scene: Scene): Promise<void> {
   await scene.run(0, 'send', 'orders', 'paid', '--count', '5');
   old.signal(old.slaveAddress, 'SIGSTOP');
   const running = scene.start('export', ...scene.there);
+  // The export prints its counts only when its advice changes, so its saved progress is asked.
+  const refusalOfEnd = async () => (await scene.run(4, 'export', '--end')).why;
   try {
     await running.written('stderr', /has stored .* not confirmed/, STEP_MS);
-    await scene.run(4, 'export', '--end');
+    match(await refusalOfEnd(), /may not be at RocketMQ/);
   } finally {
     old.signal(old.slaveAddress, 'SIGCONT');
   }
-  await running.written('stdout', /5 messages exported, 0 to go\n/, STEP_MS);
+  const owesOnlyRetries = async () => /only for pay\b/.test(await refusalOfEnd()) || null;
+  await waitFor('the confirmed messages', owesOnlyRetries, STEP_MS);
   running.kill('SIGINT');
   doesNotMatch((await running.end()).stderr, /lost/);
   const bodies: string[] = [];

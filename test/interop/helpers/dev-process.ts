@@ -114,10 +114,12 @@ export class CommandProcess {
   async written(stream: 'stdout' | 'stderr', pattern: RegExp, timeoutMs?: number): Promise<string> {
     const ask = async (): Promise<string | null> => {
       if (pattern.test(this[stream])) return this[stream];
-      if (!this.#isRunning) throw new Error(`It ended and wrote: ${this.stdout}${this.stderr}`);
+      if (!this.#isRunning) throw new Error('It has ended');
       return null;
     };
-    return waitFor(`${pattern} on ${stream}`, ask, timeoutMs);
+    return waitFor(`${pattern} on ${stream}`, ask, timeoutMs).catch((cause: Error) => {
+      throw new Error(`${cause.message}. It wrote: ${this.stdout}${this.stderr}`, { cause });
+    });
   }
 
   async end(timeoutMs = COMMAND_TIMEOUT_MS): Promise<CommandEnd> {
