@@ -237,3 +237,24 @@ test('a try that waited for the order home while the topic was placed stores not
   );
   deepEqual(counts, [1, 0, 0]);
 });
+
+// Law seed 1593278100: the only open broker group was being declared lost.
+test('an ordered message waits while its topic is closed in every broker group', async (t) => {
+  const { groups, a, b, c } = await openGroups(t);
+  await groups.createSpread(1);
+  await groups.place(TOPIC, { closed: [a, b, c].map(({ groupId }) => groupId) });
+  const putBack = (messageId: string, messageGroup?: string) => {
+    const message = outgoing({ messageId, ...(messageGroup && { messageGroup }) });
+    const stored = storedMessageOf(message, 'replay', unqueuedAt(0), '10.0.0.1:1');
+    const how = { isOwnTopic: true, mayBeStored: false, isDryRun: false, passedBy: [] };
+    const records = [encodeMessageRecord(stored)];
+    return c.call({ kind: 'putBack', topic: TOPIC, records, ...how });
+  };
+  await putBack('plain');
+  await rejects(putBack('old', 'k'), { code: 'busy' });
+  await groups.place(TOPIC, { closed: [b.groupId, c.groupId] });
+  await putBack('old', 'k');
+  await a.send({ messageId: 'new', messageGroup: 'k' });
+  const counts = [a, b, c].map(({ replica }) => replica.state.queueRange(TOPIC, 0).next);
+  deepEqual(counts, [2, 0, 1]);
+});

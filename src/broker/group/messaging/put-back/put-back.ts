@@ -36,6 +36,7 @@ import {
 } from '../../core/messages/hold-records.ts';
 import { chosenQueueOf, nearQueueOf, queueOfPriority } from '../../core/messages/queue-choice.ts';
 import { topicNotFound } from '../../core/metadata/metadata.ts';
+import { hasOrderHere } from '../../core/metadata/order-election.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
 import type { KeyRegister } from '../once/key-register.ts';
 
@@ -122,6 +123,9 @@ export class PutBack {
     if (messageGroup !== undefined) {
       // As the order home, a closed broker group would get the new ordered messages too.
       const isClosed = closed.includes(groupId) && !isFixed(state.layout(topic));
+      // Later messages will choose another order home, and could overtake this one.
+      if (isClosed && keepsOrder && !hasOrderHere(state, topic))
+        throw new BrokerError('busy', 'The topic is changing.');
       if (state.orderedQueueCount(topic) !== null || isClosed) return;
       // A message that cannot be passed to the order home is stored without that role.
       await metadata.beginOrder(topic).catch((error: unknown) => {
