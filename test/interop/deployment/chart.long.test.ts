@@ -87,10 +87,11 @@ function machines(): object {
 
 async function installsRestricted(sh: Shell, cwd: string): Promise<void> {
   writeFileSync(join(cwd, 'machines.json'), JSON.stringify(machines()));
+  const example = /```yaml\n(groupCount:[^`]*)```/.exec(PAGE)?.[1];
+  ok(example !== undefined, 'the page has an example with several broker groups');
   writeFileSync(
     join(cwd, 'values.yaml'),
-    /```yaml\n([^`]*groups:[^`]*)```/.exec(PAGE)?.[1]?.replace(/zones: .*/, `zones: [${ZONES}]`) ??
-      '',
+    example.replace(/zones: .*/, `zones: [${ZONES}]`).replace(/groupCount: .*/, 'groupCount: 2'),
   );
   await sh(`kubectl create -f machines.json && kubectl create namespace mq &&
     kubectl label namespace mq pod-security.kubernetes.io/enforce=restricted pod-security.kubernetes.io/warn=restricted`);
