@@ -94,6 +94,8 @@ export const LEVEL_OF = {
 
   /** The deletion of a consumer group keeps no offsets where it has only broadcast. */
   broadcastOffsets: 6,
+  /** The leader of a fixed topic's home tells its store host. */
+  homeHost: 6,
   /** A setting lists properties that may differ between the sends of a once key. */
   ignoredProperties: 6,
   /** Nodes take a list of cluster keys, and a secret can be encrypted again. */

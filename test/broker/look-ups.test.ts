@@ -2,7 +2,11 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { MessageFindRequest, OutgoingMessage } from '../../src/broker/common/broker-api.ts';
+import {
+  BrokerError,
+  type MessageFindRequest,
+  type OutgoingMessage,
+} from '../../src/broker/common/broker-api.ts';
 import { runCli } from '../../src/cli/main.ts';
 import { MqClient } from '../../src/client/mq-client.ts';
 import { NodeDirectory } from '../../src/client/node-directory.ts';
@@ -14,12 +18,14 @@ import { aGroupRoute, MemoryNameServer } from '../cli/memory-cluster.ts';
 import { answered, failed, MemoryTerminal } from '../cli/memory-environment.ts';
 import { type Fixture, GROUP, type openBroker, TOPIC } from './broker-fixture.ts';
 import { terminalAt } from './broker-terminal.ts';
-import { type ClassicClient, numberIn, openClassic } from './classic-client.ts';
+import { type ClassicClient, numberIn, openClassic, openClassicAt } from './classic-client.ts';
 import { failOver } from './fork-scene.ts';
 import { openGroups } from './groups-fixture.ts';
 import { aCluster, moveTo } from './move-scene.ts';
 
 const ONE_QUEUE = { kind: 'topicPut', topic: TOPIC, queueCount: 1 } as const;
+const HOME_HOST = '10.0.0.3:10911';
+const PHYSICAL_OFFSET_AT = 28;
 const ALL_TIME = { beginTimestamp: 0, endTimestamp: '9223372036854775807' };
 
 async function open(t: TestContext, options: Parameters<typeof openBroker>[0] = {}) {
@@ -171,6 +177,70 @@ test("after a site failover RocketMQ's tools see which messages are consumed, an
   equal(await hostPulledBy('others'), '10.0.0.1:10911');
   const upper = { topic: TOPIC, queueId: 0, timestamp: before, boundaryType: 'UPPER' };
   equal(numberIn(await client.ask(REQUEST.searchOffsetByTimestamp, upper), 'offset'), 1);
+});
+
+/** Numbered broker groups. Only the leader of the fourth has `HOME_HOST`. */
+async function openHosts(t: TestContext) {
+  const { groups, a } = await openGroups(t);
+  const home = await groups.add(t, 'broker-d', { storeHost: HOME_HOST });
+  for (const [at, { groupId: brokerGroup }] of groups.all.entries()) {
+    const row = { brokerGroup, number: at + 1, heir: '', isLeaving: false };
+    for (const each of groups.all) await each.commit({ kind: 'brokerGroupPut', ...row });
+  }
+  const [atOwner, atHome] = [await openClassicAt(t, a), await openClassicAt(t, home)];
+  return { groups, owner: a, home, atOwner: await atOwner(), atHome: await atHome() };
+}
+
+/** Our decoder cannot read an offset with a broker group's number. */
+function foundIn({ body }: { body: Uint8Array }) {
+  const record = Buffer.from(body);
+  const shownOffset = record.readBigUInt64BE(PHYSICAL_OFFSET_AT);
+  record.writeBigUInt64BE(0n, PHYSICAL_OFFSET_AT);
+  const [message] = decodeMessageRecords(record);
+  return { storeHost: message?.storeHost, id: message && messageIdOf(message), shownOffset };
+}
+
+async function view(client: ClassicClient, offset: bigint) {
+  return foundIn(await client.ask(REQUEST.viewMessageById, { offset: `${offset}` }));
+}
+
+async function hostOf(client: ClassicClient, key: string) {
+  const asked = { topic: TOPIC, key, maxNum: 1, ...ALL_TIME };
+  return foundIn(await client.ask(REQUEST.queryMessage, asked)).storeHost;
+}
+
+test("every node names the leader of a fixed topic's home as the store host", async (t) => {
+  const { groups, owner, home, atOwner, atHome } = await openHosts(t);
+  await groups.createFixed([home]);
+  await home.send({ messageId: 'before' });
+  await groups.move(0, owner);
+  const [receipt] = await owner.send({ messageId: 'after' });
+  for (const client of [atOwner, atHome])
+    for (const id of ['before', 'after']) equal(await hostOf(client, id), HOME_HOST);
+  // The offset id of a send has no number if the asked broker group stored it.
+  const found = await view(atOwner, BigInt(receipt!.physicalOffset));
+  deepEqual([found.id, found.storeHost], ['after', HOME_HOST]);
+  deepEqual(await view(atHome, found.shownOffset), found);
+});
+
+test('a query names the asked node if the home does not tell its store host', async (t) => {
+  const { groups, owner, home, atOwner } = await openHosts(t);
+  await groups.createFixed([home]);
+  await groups.move(0, owner);
+  await owner.send({ messageId: 'paid' });
+  groups.intercept = async ({ request }, pass) => {
+    if (request.kind === 'homeHost') throw new BrokerError('unsupported', 'An older version.');
+    return pass();
+  };
+  equal(await hostOf(atOwner, 'paid'), '10.0.0.9:10911');
+});
+
+test('a message of a spread topic names the leader that has it, wherever it is asked for', async (t) => {
+  const { groups, home: other, atOwner } = await openHosts(t);
+  await groups.createSpread(1);
+  const [receipt] = await other.send({ messageId: 'crossed' });
+  const found = await view(atOwner, (4n << 53n) | BigInt(receipt!.physicalOffset));
+  deepEqual([found.id, found.storeHost], ['crossed', HOME_HOST]);
 });
 
 test('with --endpoints a search fails as incomplete, and a list warns', async (t) => {

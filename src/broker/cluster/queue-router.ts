@@ -110,6 +110,7 @@ function routeInTopic(
   }
   if (request.kind === 'queueProgress') return progress(options, layout, request, context);
   if (request.kind === 'findByKey') return findByKey(options, layout, request, context);
+  if (request.kind === 'homeHost') return homeHost(options, layout, request, context);
   if (request.kind === 'queueLock') return options.ask(holderOf(options, layout), request, context);
   const queue = 'queueId' in request ? layout.queues[request.queueId ?? -1] : undefined;
   if (queue === undefined) return null;
@@ -272,4 +273,15 @@ async function findByKey(
   const isUnconfirmed = parts.some((part) => part.isUnconfirmed === true);
   const records = concatBytes(parts.map((part) => part.records));
   return { kind: 'found', records, groupNumbers, ...(isUnconfirmed && { isUnconfirmed }) };
+}
+
+async function homeHost(
+  options: ChainOptions,
+  layout: TopicLayout,
+  request: RequestOfKind<'homeHost'>,
+  context: CallContext,
+): Promise<BrokerResponse> {
+  const [holder, { groupId }] = [holderOf(options, layout), options];
+  const answer = await options.ask(holder, request, context);
+  return holder === groupId ? answer : { ...answer, groupNumber: numberOf(options, groupId) };
 }

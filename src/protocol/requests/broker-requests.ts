@@ -45,7 +45,7 @@ import { deadLetterList, deadLetterReplay } from './dead-letters.ts';
 import type { AnswerOf, RequestForm, RequestOf } from './define-request.ts';
 import { exportSave, exportSurvey, queueRead } from './exports.ts';
 import { FAIL_OVER_REQUESTS } from './fail-over.ts';
-import { findByKey, findByPlace, groupsOfTopic, queueProgress } from './find.ts';
+import { findByKey, findByPlace, groupsOfTopic, homeHost, queueProgress } from './find.ts';
 import { pullPermit, readPosition } from './follower-reads.ts';
 import { importMessages, importOffsets, importProgress } from './imports.ts';
 import { identify } from './item-ids.ts';
@@ -181,6 +181,7 @@ const REQUESTS = [
   findByPlace,
   queueProgress,
   groupsOfTopic,
+  homeHost,
   reply,
   topicRoute,
   messageFind,

@@ -1,4 +1,5 @@
 /** Looking up messages and queues without consuming. */
+import { LEVEL_OF } from '../level-of.ts';
 import { onGroup, onTopic } from '../security/access.ts';
 import {
   field,
@@ -70,6 +71,20 @@ export const findByPlace = defineRequest('findByPlace', 68, {
   }),
   routeBy: 'askedGroup',
   byQueue: ({ groupNumber }) => groupNumber !== undefined,
+});
+
+/** The store host of the leader under whose broker name classic clients see a fixed topic. */
+export const homeHost = defineRequest('homeHost', 1097, {
+  needs: ({ topic }) => [onTopic(topic, 'sub')],
+  since: LEVEL_OF.homeHost,
+  fields: { topic: field(1, text) },
+  answer: answer('homeHost', 1097, {
+    storeHost: field(1, text),
+    /** That of the asked broker group, if the leader is in another. Added by the node that routes the request. */
+    groupNumber: field(2, groupNumber),
+  }),
+  routeBy: 'askedGroup',
+  byQueue: ({ topic }, isFixed) => isFixed(topic),
 });
 
 const queueStats = {

@@ -39,6 +39,8 @@ export const REMOTING_LIMITS = {
   sendMs: 2_700,
   /** Clients wait 3 s for most answers. */
   callMs: 2_700,
+  /** A query waits so long for the store host of a fixed topic's home. */
+  homeHostMs: 500,
   /** No client waits for the end of a transaction, so it can outlast an election or a move. */
   decisionMs: 20_000,
   /** Timeout for a list of all topics or all consumer groups. Tools choose how long they wait for those. */

@@ -7,8 +7,8 @@ import type { MessagePlace } from '../../../protocol/remoting/shown-offset.ts';
 import { ask, type FindByKeyRequest } from '../../common/broker-api.ts';
 import { OK, Refusal } from './answer.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
+import { foundRecords } from './found-records.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
-import { foundRecords } from './readable-records.ts';
 
 const NO_LEADER = 'The broker group has no leader.';
 
@@ -45,7 +45,7 @@ export const queryMessage: Handler = async ({ fields }, peer, environment) => {
     ...OK,
     ...remark,
     fields: fieldsOfIndex,
-    body: await foundRecords(records, groupNumbers, environment),
+    body: await foundRecords(records, groupNumbers, peer, environment),
   };
 };
 
@@ -64,7 +64,7 @@ export async function recordAt(
   const request = { kind: 'findByPlace', ...place, allowsFollower: true } as const;
   const { records, isUnconfirmed, groupNumber } = await ask(environment.gateway, request, context);
   if (records.length > 0)
-    return foundRecords(records, [groupNumber ?? place.groupNumber ?? 0], environment);
+    return foundRecords(records, [groupNumber ?? place.groupNumber ?? 0], peer, environment);
   if (isUnconfirmed === true) throw notFoundHere();
   throw new Refusal(CODE.systemError, `No message is at ${place.physicalOffset} in the log.`);
 }

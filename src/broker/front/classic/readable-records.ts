@@ -9,8 +9,6 @@ import {
   type StoredMessage,
   SYS_FLAG_AT,
 } from '../../../protocol/message/message-record.ts';
-import { stampGroupNumber } from '../../../protocol/remoting/shown-offset.ts';
-import { FOUND } from '../../common/limits/queries.ts';
 import { isForeign } from '../../common/readable-bodies.ts';
 import { asDelivered, type DeliveringNode } from './delivered-properties.ts';
 import type { Environment } from './environment.ts';
@@ -49,31 +47,6 @@ async function untilUnverified(messages: readonly StoredMessage[], { bodies }: T
   const stored = compressed.map(({ body }) => body);
   const unverified = compressed[(await bodies.expand(stored, 'classic')).length];
   return unverified === undefined ? messages : messages.slice(0, messages.indexOf(unverified) + 1);
-}
-
-/**
- * A search cannot be resumed, so only the size limit ends the answer.
- * @param groupNumbers one for each record. Tools build offset ids from the records, and ask for the message by them.
- */
-export async function foundRecords(
-  records: Uint8Array,
-  groupNumbers: readonly number[],
-  tools: Tools & Pick<Environment, 'storeHost'>,
-): Promise<Uint8Array> {
-  const parts: Uint8Array[] = [];
-  let sizeBytes = 0;
-  for (const [at, message] of decodeMessageRecords(records).entries()) {
-    if (sizeBytes > FOUND.sizeBytesMax) break;
-    const readable = await tools.bodies.one(message, 'classic');
-    const groupNumber = groupNumbers[at] ?? 0;
-    // Tools call a message consumed only if its store host is the broker whose name its queue has.
-    const shown = groupNumber === 0 ? readable : { ...readable, storeHost: tools.storeHost };
-    const record = asDelivered(encodePlacedRecord(shown), tools);
-    stampGroupNumber(record, groupNumber);
-    parts.push(record);
-    sizeBytes += readable.body.length;
-  }
-  return concatBytes(parts);
 }
 
 /** Runs on every pull, so it does not decode the records. */

@@ -71,6 +71,7 @@ export function findHandlers(
   | 'findByKey'
   | 'findByPlace'
   | 'groupsOfTopic'
+  | 'homeHost'
   | 'queueProgress'
   | 'messageFind'
   | 'messageBrowse'
@@ -109,6 +110,7 @@ export function findHandlers(
       const groupNumber = replica.state.listedGroup(brokerGroup)?.number ?? UNKNOWN_GROUP_NUMBER;
       return { kind, records: encodePlacedRecord(message), groupNumber };
     }),
+    homeHost: read(() => ({ kind: 'homeHost', storeHost })),
     groupsOfTopic: read(({ topic }) => {
       const { state } = replica;
       if (state.topic(topic) === null) throw topicNotFound(topic);
