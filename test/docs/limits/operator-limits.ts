@@ -235,7 +235,7 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'the command makes several',
       ],
       [
-        'Terms before a failover that `site reconcile` can tell apart',
+        'Terms before a site failover that `site reconcile` can tell apart',
         count(RECONCILE.termsMax),
         'entries of earlier terms count as kept',
       ],
@@ -367,15 +367,15 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
     ],
   },
   {
-    title: 'Failover',
+    title: 'Site failover',
     rows: [
       [
-        'Incarnation number; each failover or interrupted attempt adds 1 to 32',
+        'Incarnation number; each site failover or interrupted attempt adds 1 to 32',
         count(fork.FAIL_OVERS_MAX),
         'refused',
       ],
       [
-        'Messages that one queue ever gets, if its group has failed over',
+        'Messages that one queue ever gets, if its group has had a site failover',
         count(fork.QUEUE_OFFSETS_PER_INCARNATION),
         'its offsets are misread',
       ],
