@@ -6,6 +6,7 @@ import { Worker } from 'node:worker_threads';
 import { totalSizeBytes } from '../../base/bytes.ts';
 import { EXPANDING } from '../../broker/common/limits/messages.ts';
 import type { Expander } from '../../broker/common/readable-bodies.ts';
+import { THREAD_OPTIONS } from '../../io/node/thread-options.ts';
 import type { ExpandedBody, Expansion } from '../../protocol/compression/compressed-body.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
 import type { Logger } from '../process/logger.ts';
@@ -58,7 +59,7 @@ class ExpanderThread {
   }
 
   #start(): Worker {
-    const worker = new Worker(new URL('./expander-thread.js', import.meta.url), { execArgv: [] });
+    const worker = new Worker(new URL('./expander-thread.js', import.meta.url), THREAD_OPTIONS);
     worker.on('message', (expanded: readonly ExpandedBody[]) => {
       this.#waiting.shift()?.resolve(expanded);
       if (this.#waiting.length === 0) worker.unref();

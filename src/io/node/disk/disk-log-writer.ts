@@ -16,6 +16,7 @@ import {
 } from '../../disk.ts';
 import { lostError } from '../lock/disk-lock.ts';
 import type { LockGuard } from '../lock/disk-lock-guard.ts';
+import { THREAD_OPTIONS } from '../thread-options.ts';
 import {
   BATCH_ALONE,
   BATCH_DESCRIPTORS,
@@ -98,9 +99,8 @@ export class NodeLogWriter implements LogWriter {
       this.#onStopped = resolve;
     });
     this.#worker = new Worker(new URL('./disk-worker.js', import.meta.url), {
+      ...THREAD_OPTIONS,
       workerData: memory,
-      // Options of the process, such as `--input-type`, do not apply to the worker.
-      execArgv: [],
       // The worker's garbage is short-lived, and a young generation keeps the size that it has grown to.
       resourceLimits: { maxYoungGenerationSizeMb: 1 },
     });

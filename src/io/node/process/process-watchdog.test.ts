@@ -77,6 +77,17 @@ for (const [name, spin, cause] of HANGS) {
   });
 }
 
+test('a module that NODE_OPTIONS preloads runs in no thread of the watchdog', async (t) => {
+  const preload = "--import=data:text/javascript,(await(import('fs'))).writeSync(2,'preloaded;')";
+  const script = watched(
+    '{ diskMsMax: 60000, mainMsMax: 500 }',
+    'setTimeout(() => { for (;;); }, 100);',
+  );
+  const { code, stderr } = await (await start(t, script, ['env', `NODE_OPTIONS=${preload}`])).ended;
+  equal(code, 70, stderr);
+  equal(stderr.match(/preloaded;/g)?.length, 1, stderr);
+});
+
 test('a hung call of the disk is ended by the watchdog while the event loop hangs too', async (t) => {
   const then = 'setTimeout(() => { hang(); for (;;); }, 100);';
   const { ended } = await start(t, watched('{ diskMsMax: 1000, mainMsMax: 60000 }', then));

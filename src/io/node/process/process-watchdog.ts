@@ -9,6 +9,7 @@
 import { url as inspectorUrl } from 'node:inspector';
 import { Worker } from 'node:worker_threads';
 import { repeatShared } from '../shared-wake-ups.ts';
+import { THREAD_OPTIONS } from '../thread-options.ts';
 import type { WatchPlan } from './process-watchdog-thread.ts';
 import { ENDING, MAIN_BEATS, WATCH_WORDS } from './stall-detector.ts';
 
@@ -39,8 +40,8 @@ export function startProcessWatchdog(limits: {
     mainMsMax: inspectorUrl() === undefined ? (limits.mainMsMax ?? MAIN_MS_MAX) : null,
   };
   const worker = new Worker(new URL('./process-watchdog-thread.js', import.meta.url), {
+    ...THREAD_OPTIONS,
     workerData: plan,
-    execArgv: [],
     // The thread holds only a timer and two numbers.
     resourceLimits: { maxOldGenerationSizeMb: 16, maxYoungGenerationSizeMb: 2 },
   });
