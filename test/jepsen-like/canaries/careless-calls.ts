@@ -12,7 +12,12 @@ export function carelessCalls(id: CanaryId): void {
   class CarelessWorker extends Worker {
     constructor(url: string | URL, options?: workers.WorkerOptions) {
       const isDisk = String(url).endsWith('/disk-worker.js');
-      super(isDisk ? new URL('./careless-disk-worker.js', import.meta.url) : url, options);
+      // A thread of the broker has no environment, and this one reads its bug from there.
+      const careless = { ...options, env: { MQ_RAFT_CANARY: id } };
+      super(
+        isDisk ? new URL('./careless-disk-worker.js', import.meta.url) : url,
+        isDisk ? careless : options,
+      );
     }
   }
   workers.Worker = CarelessWorker;
