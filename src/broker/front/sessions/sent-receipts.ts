@@ -52,6 +52,13 @@ interface Unanswered {
   readonly toldCount: number;
 }
 
+/** A second send has asked for a receipt. `heard` is final, and all nodes learn it. */
+interface Contest {
+  readonly state: 'asked' | 'heard';
+  /** Monotonic time of the last question. */
+  readonly atMs: number;
+}
+
 interface Telling extends SendTimes {
   readonly recipient: Recipient;
   readonly toldAtMs: number;
@@ -73,8 +80,7 @@ export class SentReceipts {
   readonly #clock: Clock;
   /** The chunks, oldest first. */
   readonly #chunks: Chunk[] = [];
-  /** Receipts that a second send has asked for. `heard` is final, and all nodes learn it. */
-  readonly #contested = new LruCache<number, 'asked' | 'heard'>(LIMITS.contestedMax);
+  readonly #contested = new LruCache<number, Contest>(LIMITS.contestedMax);
   #contestedOffsetMax = -1;
   readonly #unanswered = new LruCache<string, Unanswered>(LIMITS.unansweredMax);
   #toldCount = 0;
@@ -90,8 +96,9 @@ export class SentReceipts {
    * @returns false: another send has asked for the receipt meanwhile, so {@link claim} must decide
    */
   tryTell(offset: PhysicalOffset, send: SendTimes, recipient: Recipient, nowMs: number): boolean {
-    if (offset <= this.#contestedOffsetMax && this.#contested.get(offset) !== undefined)
-      return false;
+    const contest = offset <= this.#contestedOffsetMax ? this.#contested.get(offset) : undefined;
+    // A question from before this send was about another message: a restored broker group uses its offsets again.
+    if (contest !== undefined && contest.atMs >= send.arrivedAtMs) return false;
     this.#add(offset, send, recipient, nowMs);
     return true;
   }
@@ -123,7 +130,7 @@ export class SentReceipts {
     mayHave = async () => true,
   ): Promise<boolean> {
     const { physicalOffset } = use;
-    const contest = this.#contested.get(physicalOffset);
+    const contest = this.#contested.get(physicalOffset)?.state;
     if (contest === 'heard') return false;
     const asksOthers = !isOwnCopy || contest !== undefined;
     const hearing = this.#wasHeardHere(use, recipient);
@@ -165,7 +172,7 @@ export class SentReceipts {
     const tellings = this.#tellingsOf(use.physicalOffset);
     const isUnanswered = this.#hasProof(use);
     const isHeard =
-      this.#contested.get(use.physicalOffset) === 'heard' ||
+      this.#contested.get(use.physicalOffset)?.state === 'heard' ||
       (use.firstSend === undefined
         ? await this.#anyHeard(tellings, use, null)
         : tellings.length > 0);
@@ -196,7 +203,7 @@ export class SentReceipts {
 
   /** The knowledge must outlive the node that gave the receipt. */
   #markHeard(use: ReceiptUse): void {
-    if (this.#contested.get(use.physicalOffset) === 'heard') return;
+    if (this.#contested.get(use.physicalOffset)?.state === 'heard') return;
     this.#contest(use.physicalOffset, 'heard');
     const news = { ...questionAbout(use, this.#clock), isKnownHeard: true };
     void this.#anySays(news, true); // rejects only on a bug, which ends the process
@@ -219,7 +226,7 @@ export class SentReceipts {
 
   /** Reads the state synchronously. @param connection the connection of the second send, if that is at this node */
   async #wasHeardHere(use: ReceiptUse, connection: Recipient | null): Promise<boolean> {
-    if (this.#contested.get(use.physicalOffset) === 'heard') return true;
+    if (this.#contested.get(use.physicalOffset)?.state === 'heard') return true;
     this.#contest(use.physicalOffset, 'asked');
     return this.#anyHeard(this.#tellingsOf(use.physicalOffset), use, connection);
   }
@@ -246,8 +253,8 @@ export class SentReceipts {
     return recipient === connection || recipient.responds();
   }
 
-  #contest(offset: PhysicalOffset, state: 'asked' | 'heard'): void {
-    this.#contested.set(offset, state);
+  #contest(offset: PhysicalOffset, state: Contest['state']): void {
+    this.#contested.set(offset, { state, atMs: this.#clock.monotonicMs() });
     this.#contestedOffsetMax = Math.max(this.#contestedOffsetMax, offset);
   }
 
