@@ -100,10 +100,15 @@ export class OwnCluster {
   /** The broker groups that could not commit without these nodes. */
   async stoppedWithout(victims: readonly Victim[]): Promise<readonly string[]> {
     const { admin, signal } = this.#invocation;
+    // For a moment, a leader still counts a node that has died as live.
+    const down = [
+      ...victims,
+      ...(await this.look()).filter(({ state }) => state === 'unreachable'),
+    ];
     const stopped: string[] = [];
     for (const group of new Set(victims.map((victim) => victim.group))) {
       const answer = await admin().of(group).question({ kind: 'members' }, { signal });
-      const isHit = (id: string) => victims.some((one) => one.group === group && one.node === id);
+      const isHit = (id: string) => down.some((one) => one.group === group && one.node === id);
       const survived =
         answer.kind === 'members'
           ? failuresSurvived({
