@@ -43,6 +43,18 @@ test('a classic retry is stored after waiting for a broker group that is cut off
     deepEqual(verdictOf(other), ['twice'], JSON.stringify(other));
 });
 
+test('a classic retry is stored after waiting for a broker group without a leader (seed 763223249)', () => {
+  const verdictOf = (brokerGroup: string, waitedMs = 1_500) => {
+    const { copies, send, story } = storedIn('broker-a', 'broker-a');
+    send.asked.splice(0, Infinity, 'broker-b', 'broker-a');
+    Object.assign(copies[1]!, { storedMs: copies[1]!.storedMs + waitedMs });
+    story.ledger.silences.push({ brokerGroup, ...ALWAYS });
+    return story.verdictOf(judgeDuplicates).join();
+  };
+  const verdicts = [verdictOf('broker-b'), verdictOf('broker-c'), verdictOf('broker-b', 1_499)];
+  deepEqual(verdicts, ['', 'twice', 'twice']);
+});
+
 test('a try may be stored after another one has waited in vain, and was refused (seed 7100323)', () => {
   const verdictOf = (waitedMs: number) => {
     const { copies, send, story } = storedIn('broker-a', 'broker-a');
@@ -106,6 +118,16 @@ test('a put-back reaches two broker groups only if it is repeated while its topi
   deepEqual(verdictOf(true, true), []);
   deepEqual([verdictOf(true, true, false), verdictOf(true, false, false)], [[], ['twice']]);
   deepEqual([verdictOf(false, true), verdictOf(true, false)], [['twice'], ['twice']]);
+});
+
+test('a put-back that a closed broker group passed on may be stored there when it is repeated (seed 1437080632)', () => {
+  const verdictOf = (sent: object) => {
+    const { copies, send, story } = storedIn('broker-b', 'broker-a');
+    Object.assign(copies[1]!, { bornMs: copies[0]!.bornMs });
+    Object.assign(send, { port: 'grpc', asked: ['broker-a'], passedOnCount: 1 }, sent);
+    return story.verdictOf(judgeDuplicates).join();
+  };
+  deepEqual([{ isPutBackAgain: true }, {}].map(verdictOf), ['', 'twice']);
 });
 
 test('a try is resent beside its retry only if the lost log had another try too', () => {

@@ -163,8 +163,13 @@ function wasUnreachable(
   ].some((each) => each.fromMs <= untilMs && fromMs <= each.untilMs);
 }
 
-/** A later try has waited for the broker group of the earlier one, which was cut off from its own. */
-function hasWaitedInVain({ cuts }: Ledger, send: Send, earlier: Copy, retry: Copy): boolean {
+/** A later try has waited for the broker group of the earlier one, which had no leader or was cut off from its own. */
+function hasWaitedInVain(
+  { cuts, silences }: Ledger,
+  send: Send,
+  earlier: Copy,
+  retry: Copy,
+): boolean {
   const tries = [...send.triedMs.keys()];
   const [to = '', brokerGroup = ''] = [earlier, retry].map(
     ({ bornMs }) => send.asked[tries.indexOf(bornMs)],
@@ -173,7 +178,10 @@ function hasWaitedInVain({ cuts }: Ledger, send: Send, earlier: Copy, retry: Cop
   return [...send.failures, last].some(({ brokerGroup: from, fromMs, untilMs }) => {
     const askedMs = Math.max(fromMs, earlier.storedMs);
     if (from === to || untilMs - askedMs < CLAIM_MS || untilMs > retry.storedMs) return false;
-    return cuts.some((cut) => cut.parts(from, to) && cut.fromMs < untilMs && cut.untilMs > askedMs);
+    return [
+      ...cuts.filter((cut) => cut.parts(from, to)),
+      ...silences.filter((silence) => silence.brokerGroup === to),
+    ].some((each) => each.fromMs < untilMs && each.untilMs > askedMs);
   });
 }
 
@@ -299,7 +307,8 @@ function groupCountMax(ledger: Ledger, send: Send): number {
   );
   if (isOpened) return asked.length + 1;
   if (changesQueue && send.hasMetFixedTopic) return asked.length;
-  return Math.min(asked.length, new Set(asked).size + send.passedOnCount);
+  const tryCount = asked.length + (send.isPutBackAgain ? 1 : 0);
+  return Math.min(tryCount, new Set(asked).size + send.passedOnCount);
 }
 
 /** @returns why a try that arrived at that time is a new message in spite of this copy */
