@@ -235,7 +235,8 @@ suite('hostile calls', { timeout: 120_000 }, () => {
         },
         2 ** 32 - 1,
       );
-      deepEqual(reply, { kind: 'answer', response: { kind: 'received', messages: [] } });
+      ok(reply.kind === 'answer' && reply.response.kind === 'received', JSON.stringify(reply));
+      deepEqual(reply.response.messages, []);
     });
   });
 
