@@ -124,6 +124,7 @@ export class Witness {
             each.copy.bornMs === copy.bornMs),
       ),
     );
+    for (const { copy } of all) copy.groupLostMs = atMs;
     for (const each of lost) {
       each.copy.isLostWithGroup = true;
       this.#note(each, 'siteLoss', null, null, atMs);

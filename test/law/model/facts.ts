@@ -92,6 +92,8 @@ export interface Copy extends Place {
   readonly events: CopyEvent[];
   /** Its `siteLoss` is that of its whole broker group, whose account still counts it. */
   isLostWithGroup?: true;
+  /** When its whole broker group was lost. If it was consumed by then, it has no `siteLoss`. */
+  groupLostMs?: number;
   /** When the leader chose it for a consumer that acknowledges each message. */
   readonly handOuts: { readonly group: string; readonly atMs: number }[];
   /** This retry is in the send's own topic, where only its consumer group gets it. */

@@ -146,7 +146,9 @@ function isStoredAgain({ reader, send }: Debt, copy: Copy): boolean {
 
 /** A reset brings back only the copies that are still there. If there is none, it owes what it has promised. */
 function withoutRemoved(copies: readonly Copy[], untilMs: number): readonly Copy[] {
-  const left = copies.filter((copy) => removalOf(copy, untilMs) === undefined);
+  const left = copies.filter(
+    (copy) => removalOf(copy, untilMs) === undefined && (copy.groupLostMs ?? Infinity) > untilMs,
+  );
   return left.length > 0 ? left : copies;
 }
 

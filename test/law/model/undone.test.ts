@@ -158,3 +158,19 @@ test('a kept hold may be listed only if its message has left and come back in th
   };
   deepEqual([excuseOf(true), excuseOf(false)], ['passingUndone', null]);
 });
+
+test('a replay does not bring back the second copy of a lost broker group (seed 1609214136)', () => {
+  const verdictOf = (lost: { groupLostMs?: number }) => {
+    const story = new Story();
+    const [{ ledger }, send] = [story, story.begin()];
+    const kept = story.store(send, 0);
+    send.copies.push({ ...kept, brokerGroup: 'broker-b', events: [], ...lost });
+    ledger.accountOf(READER, send).replays.push({ ...BEFORE, isDone: true });
+    const to = [{ queueId: 0, queueOffset: 1, brokerGroup: kept.brokerGroup }];
+    const beforeMs = AFTER.fromMs;
+    ledger.decisions.push({ kind: 'reset', group, topic: TOPIC, beforeMs, to, ...AFTER });
+    kept.events.push({ kind: 'skip', group, atMs: AFTER.fromMs });
+    return messagesOf(story);
+  };
+  deepEqual([{ groupLostMs: 1_000 }, {}].map(verdictOf), ['', 'unaccounted']);
+});
