@@ -60,3 +60,21 @@ test('a wrong list, a message that is not stored once, and a commit in one site 
   deepEqual(anomaliesOf({ places: twice }), ['duplicate']);
   deepEqual(anomaliesOf({ statuses: [status('n1', 1, 6), ...FAR_STATUSES] }), ['one-site-commit']);
 });
+
+test('a lost try may be stored beside its retry only if that is classic, and the survivors answered it', () => {
+  const duplicatesOf = (topic: string, deadAtMs: number, offsets = [2, 3]) => {
+    const messages = [{ id: 'lost', sequence: 0 }];
+    const send = operation({ verb: 'send', topic, producer: 'p', messages, receipts: [] });
+    const places = [...OLD, ...offsets.flatMap((offset) => on(['n3'], 'lost', offset))];
+    return anomaliesOf({
+      operations: [{ ...send, endMs: 100 }],
+      nodes: [{ kind: 'ended', node: 'n1', atMs: deadAtMs, how: 9, because: '', lastWords: '' }],
+      places: places.map((place) => ({ ...place, topic })),
+      reconciled: [{ ...listed('lost'), topic }],
+    }).filter((kind) => kind === 'duplicate').length;
+  };
+  deepEqual(duplicatesOf('keyed-classic', 50), 0);
+  deepEqual(duplicatesOf('keyed-classic', 150), 1);
+  deepEqual(duplicatesOf('keyed-classic', 50, [2, 3, 4]), 1);
+  deepEqual(duplicatesOf('keyed-grpc', 50), 1);
+});

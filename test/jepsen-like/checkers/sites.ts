@@ -2,6 +2,7 @@
  * Two sites: under the two-site rule nothing commits that the far voters lack. After the failover, `site reconcile` has
  * listed exactly the messages that only the lost disks had. In the end each acknowledged one is stored once and consumed.
  */
+import { KEYED_TOPICS } from '../../interop/helpers/keyed-clients.ts';
 import type { Evidence, StoredPlace } from '../history/evidence.ts';
 import { isVerb } from '../history/operation.ts';
 import { unseen } from './moves.ts';
@@ -24,10 +25,14 @@ export function checkSites(evidence: Evidence): Verdict {
     ...unseen(sends, operations.filter(isVerb('receive'))),
   ];
   const offsetsOf = groupedBy(far, ({ physicalOffset }) => physicalOffset);
+  const unproven = unprovenRetriesOf(evidence).filter(
+    (name) => listed.has(name) && offsetsOf.get(name)?.size === 2,
+  );
   for (const name of acknowledged) {
     const count = offsetsOf.get(name)?.size ?? 0;
     if (count === 0) anomalies.push({ kind: 'too-few-copies', what: `${name} has not survived` });
-    if (count > 1) anomalies.push({ kind: 'duplicate', what: `${name} is in ${count} places` });
+    if (count > 1 && !unproven.includes(name))
+      anomalies.push({ kind: 'duplicate', what: `${name} is in ${count} places` });
     if (lost.has(name) && !listed.has(name)) anomalies.push({ kind: 'unlisted', what: name });
   }
   const holdersOf = groupedBy(old, ({ node }) => node);
@@ -41,8 +46,24 @@ export function checkSites(evidence: Evidence): Verdict {
     acknowledged: acknowledged.length,
     acknowledgedAndLost: acknowledged.filter((name) => lost.has(name)).length,
     listed: listed.size,
+    resentBesideClassicRetry: unproven.length,
     cuts: faults.filter(({ kind }) => kind === 'linkCut').length,
   });
+}
+
+/**
+ * The classic sends that got their OK when the main site was dead, so from the survivors. Such a try never stands for a lost
+ * one, which is sent again beside it (docs/reference/recovery.md).
+ */
+function unprovenRetriesOf({ nodes, operations, plan }: Evidence): readonly string[] {
+  const ends = nodes.filter(({ kind, node }) => kind === 'ended' && !plan.farNodes?.includes(node));
+  const deadAtMs = Math.min(...ends.map(({ atMs }) => atMs));
+  return operations
+    .filter(isVerb('send'))
+    .filter(({ outcome, endMs }) => outcome === 'ok' && endMs > deadAtMs)
+    .flatMap(({ action: { topic, messages } }) =>
+      topic === KEYED_TOPICS.classic ? `${topic} ${messages[0]?.id}` : [],
+    );
 }
 
 /** Those that survive. */
