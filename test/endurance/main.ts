@@ -20,16 +20,14 @@ const command = new Command('npm run endurance --')
   .requiredOption('--dir <folder>', 'holds the cluster, its archive and the record')
   .option('--minutes <count>', 'of this piece; 0 only renews the report', amount, 60)
   .option('--rate <count>', 'sends a second', amount, 40)
-  .option('--pause <seconds>', 'between faults (default: 150, or 5 with --power-cuts)', amount)
-  .option('--power-cuts', 'no other faults; this also empties the page cache of the machine')
+  .option('--pause <seconds>', 'between faults', amount, 150)
   .option('--first-port <port>', 'of 40; the same for all pieces', amount, 19_100)
   .parse();
 const options = command.opts<{
   dir: string;
   minutes: number;
   rate: number;
-  pause?: number;
-  powerCuts?: true;
+  pause: number;
   firstPort: number;
 }>();
 const folder = resolve(options.dir);
@@ -44,9 +42,8 @@ async function runPiece(): Promise<void> {
   if (powerCut !== null) command.error(`error: a power cut ${powerCut}`);
   const stopping = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => stopping.abort());
-  const { minutes, powerCuts: hasOnlyPowerCuts = false, rate: sendsPerSecond } = options;
-  const { pause: pauseSeconds = hasOnlyPowerCuts ? 5 : 150 } = options;
-  const plan = { minutes, sendsPerSecond, pauseSeconds, hasOnlyPowerCuts };
+  const { minutes, rate: sendsPerSecond, pause: pauseSeconds } = options;
+  const plan = { minutes, sendsPerSecond, pauseSeconds };
   const commit = execFileSync('git', ['describe', '--always', '--dirty'], { encoding: 'utf8' });
   await owning(
     async (owner) => {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Prng } from '../prng.ts';
 import { type Client, type Protocol, startClient } from './clients.ts';
-import { FAULTS, POWER_CUTS } from './faults.ts';
+import { FAULTS } from './faults.ts';
 import { Ledger } from './ledger.ts';
 import { type RunRecord, SAMPLE_MS } from './record.ts';
 import { sampleOf, writtenMibOf } from './sample.ts';
@@ -20,9 +20,8 @@ const LAST_WORDS_LENGTH = 3_000;
 export interface Plan {
   readonly minutes: number;
   readonly sendsPerSecond: number;
-  /** The pause between two faults. A client is replaced in each, or after every tenth power cut. */
+  /** The pause between two faults. A client is replaced in each. */
   readonly pauseSeconds: number;
-  readonly hasOnlyPowerCuts: boolean;
   readonly stopping: AbortSignal;
 }
 
@@ -57,14 +56,14 @@ export class Piece {
   }
 
   async #injectFaults(): Promise<void> {
-    const { minutes, pauseSeconds, hasOnlyPowerCuts, stopping } = this.#plan;
+    const { minutes, pauseSeconds, stopping } = this.#plan;
     const [record, random] = [this.#record, new Prng(this.#number, 'faults')];
     const endMs = record.nowMs() + minutes * 60_000;
-    const faults = Object.entries(hasOnlyPowerCuts ? POWER_CUTS : FAULTS);
+    const faults = Object.entries(FAULTS);
     const isOver = () => stopping.aborted || record.nowMs() >= endMs;
     for (let count = record.all('fault').length; ; count++) {
       const faultAtMs = record.nowMs() + pauseSeconds * 1_000;
-      if (!hasOnlyPowerCuts || count % 10 === 9) await this.#replaceClient(random);
+      await this.#replaceClient(random);
       await this.#watchUntil(() => isOver() || record.nowMs() >= faultAtMs);
       if (isOver()) return;
       const [name, fault] = faults[count % faults.length]!; // a remainder

@@ -28,6 +28,8 @@ const HARMS_COPIES: readonly Step['kind'][] = [
 
 /** Of a step of a script for the moment at which it can be done. */
 const PATIENCE_MS = 30_000;
+/** The watchdog of a node ends it after 30 s, and the node is then started again. */
+const SILENCE_MS_MAX = 60_000;
 /** Faults at work at once, with ample slack. */
 const WAITING_MAX = 100;
 
@@ -59,6 +61,7 @@ export class Executor {
         while (!this.#isPossible(step) && recorder.nowMs() < deadlineAtMs && !this.#isHealing) {
           await this.#lasting(POLL_INTERVAL_MS);
         }
+        if (scheduled.awaitsAnswers) await this.#untilNodesAnswer();
         lateMs = Math.max(lateMs, recorder.nowMs() - scheduled.atMs);
       }
       if (this.#isHealing) return lateMs;
@@ -69,6 +72,18 @@ export class Executor {
       this.#running.add(running);
     }
     return lateMs;
+  }
+
+  async #untilNodesAnswer(): Promise<void> {
+    const { recorder, watch } = this.#cluster;
+    const deadlineAtMs = recorder.nowMs() + SILENCE_MS_MAX;
+    while ((await watch.ask(this.#cluster.nodes)).includes(null) && !this.#isHealing) {
+      if (recorder.nowMs() > deadlineAtMs) {
+        this.#errors.push(`a node did not answer within ${SILENCE_MS_MAX} ms`);
+        return;
+      }
+      await this.#lasting(POLL_INTERVAL_MS);
+    }
   }
 
   get #isHealing(): boolean {

@@ -168,4 +168,6 @@ export interface ScheduledStep {
   readonly atMs: number;
   readonly row: string;
   readonly step: Step;
+  /** In a script: first waits until every node answers. Otherwise a kill could hide that a node hangs. */
+  readonly awaitsAnswers?: true;
 }
