@@ -20,11 +20,19 @@ const SHARED = {
   ],
 } as const;
 
+/** Many commands have this option. Their usage line names it, and the introduction describes it. */
+const BROKER_GROUP = {
+  flags: '--broker-group, --group <id>',
+  description: 'broker group, where the cluster has several',
+  usage: '[--broker-group <id>]',
+} as const;
+
 const INTRODUCTION = `# Commands
 
 <!-- Generated from the parsers in src/cli: UPDATE=1 node --test dist/test/docs/commands-page.test.js -->
 
-The help of every \`mq-raft\` command. [JSON output](cli-json.md) has the fields of \`-o json\`, and [configuration](configuration.md) the flags of the servers.`;
+The help of every \`mq-raft\` command. [JSON output](cli-json.md) has the fields of \`-o json\`, and [configuration](configuration.md) the flags of the servers.
+\`${BROKER_GROUP.usage}\` in a usage line names the ${BROKER_GROUP.description}; \`--group\` works there too.`;
 
 export async function commandsPage(): Promise<string> {
   const terminal = new MemoryTerminal(() => {
@@ -62,6 +70,7 @@ function sectionsOf(
   const own = sharedOptionsOf(command);
   const isShared = textOf(own) === textOf(shared);
   for (const option of isShared ? own : []) option.hideHelp();
+  moveBrokerGroupToUsage(command);
   const anchor = SHARED.heading.toLowerCase().replaceAll(' ', '-');
   const help = helpOf(command);
   // The first table says as much.
@@ -73,6 +82,16 @@ function sectionsOf(
     ...(isShared ? [`Also the [${SHARED.heading.toLowerCase()}](#${anchor}).`] : []),
     ...children.flatMap((child) => sectionsOf(child, [...path, child.name()], shared)),
   ];
+}
+
+function moveBrokerGroupToUsage(command: Command): void {
+  const option = command.options.find(
+    ({ flags, description }) =>
+      flags === BROKER_GROUP.flags && description === BROKER_GROUP.description,
+  );
+  if (option === undefined) return;
+  option.hideHelp();
+  command.usage(`${BROKER_GROUP.usage} ${command.usage()}`);
 }
 
 /** Empty unless the command has them all. */
