@@ -56,23 +56,26 @@ const sendWithoutPlace = operation({
   receipts: [],
 });
 /** Message `a` is for a given time, and its place comes with it. */
-const reminder = (dueMs: number) =>
-  operation({
-    verb: 'send',
-    topic: 't',
-    producer: 'a',
-    messages: [{ id: 'a', sequence: 0, dueMs }],
-    receipts: [],
-  });
+const reminder = (dueMs: number, when: object = {}) =>
+  operation(
+    {
+      verb: 'send',
+      topic: 't',
+      producer: 'a',
+      messages: [{ id: 'a', sequence: 0, dueMs }],
+      receipts: [],
+    },
+    when,
+  );
 const asked = (when: object) => operation({ verb: 'checked', topic: TOPIC, id: 'a' }, when);
 const recall = (outcome: Outcome) =>
   operation({ verb: 'recall', topic: 't', id: 'a' }, { from: 2, outcome });
 /** Twelve other messages are served one after the other, then `a`, which was due at 100. */
-const servedEach = (periodMs: number) => {
+const servedEach = (periodMs: number, sentMs = 1) => {
   const others = Array.from({ length: 12 }, (_, i) => [`m${i}`, i] as const);
   return {
     operations: [
-      reminder(100),
+      reminder(100, { from: 0, to: sentMs }),
       ...others.map(([id, i]) => send([[id, i, i]], { from: 200 + i * periodMs })),
       receive([...others, ['a', 12]], { from: 9_000 }),
     ],
@@ -415,6 +418,12 @@ const CASES: readonly Case[] = [
     what: 'others that were sent when it was due are served for more than a second before it; with pauses they may',
     bad: servedEach(100),
     nearMiss: servedEach(400),
+  },
+  {
+    kind: 'late',
+    what: 'a message whose own send ends after its time is due from then on',
+    bad: servedEach(100, 150),
+    nearMiss: servedEach(100, 1_000),
   },
   {
     kind: 'recalled-read',

@@ -43,7 +43,10 @@ function early(
   return replayMessages(sightings, dueMsOf).anomalies.filter(({ kind }) => kind === 'early');
 }
 
-/** Sends that began when it was due have a place in the log before it, over more than the time allowed and without a pause. */
+/**
+ * Sends that began when it was due have a place in the log before it, over more than the time allowed and without a pause.
+ * It is not due before its own send has ended: that may have waited at a node that was cut off.
+ */
 function late(
   { places }: Evidence,
   { sends }: Sightings,
@@ -52,14 +55,20 @@ function late(
   const served = sends
     .filter(({ outcome, action }) => outcome === 'ok' && action.receipts.some(isNew))
     .sort((a, b) => a.endMs - b.endMs);
+  const sentMsOf = new Map(
+    sends.flatMap(({ action, endMs }) =>
+      action.messages.map(({ id }) => [`${action.topic} ${id}`, endMs] as const),
+    ),
+  );
   const told = new Set<string>();
   return places.flatMap(({ topic, id, physicalOffset }): readonly Anomaly[] => {
     const name = `${topic} ${id}`;
     const dueMs = dueMsOf.get(name);
     if (dueMs === undefined || told.has(name)) return [];
     told.add(name);
+    const fromMs = Math.max(dueMs, sentMsOf.get(name) ?? dueMs);
     const before = served.filter(
-      ({ startMs, action }) => startMs > dueMs && firstOffsetOf(action) < physicalOffset,
+      ({ startMs, action }) => startMs > fromMs && firstOffsetOf(action) < physicalOffset,
     );
     const lateMs = longestServed(before);
     if (lateMs <= LATE_MS_MAX) return [];
