@@ -20,19 +20,29 @@ const SHARED = {
   ],
 } as const;
 
-/** Many commands have this option. Their usage line names it, and the introduction describes it. */
-const BROKER_GROUP = {
-  flags: '--broker-group, --group <id>',
-  description: 'broker group, where the cluster has several',
-  usage: '[--broker-group <id>]',
-} as const;
+/** Many commands have one of these options. Their usage line names it, and the introduction describes it. */
+const COMMON_OPTIONS = [
+  {
+    flags: '--broker-group, --group <id>',
+    description: 'broker group, where the cluster has several',
+    usage: '[--broker-group <id>]',
+  },
+  {
+    flags: '--dry-run',
+    description: 'check and show the change without making it',
+    usage: '[--dry-run]',
+  },
+  { flags: '--yes', description: 'do not ask', usage: '[--yes]' },
+] as const;
 
 const INTRODUCTION = `# Commands
 
 <!-- Generated from the parsers in src/cli: UPDATE=1 node --test dist/test/docs/commands-page.test.js -->
 
 The help of every \`mq-raft\` command. [JSON output](cli-json.md) has the fields of \`-o json\`, and [configuration](configuration.md) the flags of the servers.
-\`${BROKER_GROUP.usage}\` in a usage line names the ${BROKER_GROUP.description}; \`--group\` works there too.`;
+Where a usage line names one of these options, it means:
+
+${COMMON_OPTIONS.map(({ flags, description }) => `- \`${flags}\`: ${description}`).join('\n')}`;
 
 export async function commandsPage(): Promise<string> {
   const terminal = new MemoryTerminal(() => {
@@ -70,7 +80,7 @@ function sectionsOf(
   const own = sharedOptionsOf(command);
   const isShared = textOf(own) === textOf(shared);
   for (const option of isShared ? own : []) option.hideHelp();
-  moveBrokerGroupToUsage(command);
+  moveCommonOptionsToUsage(command);
   const anchor = SHARED.heading.toLowerCase().replaceAll(' ', '-');
   const help = helpOf(command);
   // The first table says as much.
@@ -84,14 +94,16 @@ function sectionsOf(
   ];
 }
 
-function moveBrokerGroupToUsage(command: Command): void {
-  const option = command.options.find(
-    ({ flags, description }) =>
-      flags === BROKER_GROUP.flags && description === BROKER_GROUP.description,
-  );
-  if (option === undefined) return;
-  option.hideHelp();
-  command.usage(`${BROKER_GROUP.usage} ${command.usage()}`);
+function moveCommonOptionsToUsage(command: Command): void {
+  for (const common of COMMON_OPTIONS.toReversed()) {
+    const option = command.options.find(
+      ({ flags, description, hidden }) =>
+        !hidden && flags === common.flags && description === common.description,
+    );
+    if (option === undefined) continue;
+    option.hideHelp();
+    command.usage(`${common.usage} ${command.usage()}`);
+  }
 }
 
 /** Empty unless the command has them all. */
