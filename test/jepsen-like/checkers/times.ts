@@ -55,7 +55,7 @@ function late(
   const served = sends
     .filter(({ outcome, action }) => outcome === 'ok' && action.receipts.some(isNew))
     .sort((a, b) => a.endMs - b.endMs);
-  const sentMsOf = new Map(
+  const sentMsOf = new Map<string, number>(
     sends.flatMap(({ action, endMs }) =>
       action.messages.map(({ id }) => [`${action.topic} ${id}`, endMs] as const),
     ),
