@@ -59,7 +59,8 @@ async function harm(logs: RepairingLogs, own: RepairingLog, { kind, share }: Har
   const [before, entry] = [entries[at - 1], entries[at]];
   if (kind === 'bit') logs.flip(own, offset);
   else if (kind === 'zeros') disk.rot(path, position, zeros);
-  else if (kind === 'unseen') disk.rotUnseen(path, position, zeros);
+  else if (kind === 'unseen')
+    disk.rotUnseen(path, position, zerosKeepingRot(logs, offset, zeros.length));
   else if (kind === 'lostPage') own.lostPages.add(`${path}@${position - (position % 4096)}`);
   else if (kind === 'short') await disk.writeFile(path, disk.contentOf(path).slice(0, position));
   else if (kind === 'missing') disk.vanish(path);
@@ -68,6 +69,23 @@ async function harm(logs: RepairingLogs, own: RepairingLog, { kind, share }: Har
     disk.rot(path, entry.desc.physicalOffset % logs.segmentSizeBytes, twin.bytes);
   }
 }
+
+/**
+ * Zeros, but for the bytes that are already wrong. Plain zeros would mend a filler on the device and leave
+ * its wrong bit in the page cache alone, which is a fault of memory and not of a disk.
+ */
+function zerosKeepingRot(logs: RepairingLogs, offset: number, sizeBytes: number): Uint8Array {
+  const read = ({ disk }: RepairingLog) =>
+    disk.fileAt(logs.pathAt(offset)).read(offset % logs.segmentSizeBytes, sizeBytes);
+  const right = read(logs.at(1));
+  return read(logs.at(0)).map((byte, at) => (byte === right[at] ? 0 : byte));
+}
+
+const IN_A_FILLER = 0.9935;
+const TWO_HARMS_IN_A_FILLER: Harm[] = [
+  { kind: 'bit', share: IN_A_FILLER },
+  { kind: 'unseen', share: IN_A_FILLER },
+];
 
 test('whatever is damaged, reads give the right bytes, and one pass restores every byte', async () => {
   const harms = fc.array(aHarm, { minLength: 1, maxLength: 4 });
@@ -82,7 +100,7 @@ test('whatever is damaged, reads give the right bytes, and one pass restores eve
       assertWhole(logs, own, right);
       assert.equal(await logs.scrub(own), 0, 'the device has them');
     }),
-    { numRuns: extent(50, 1_000) },
+    { numRuns: extent(50, 1_000), examples: [[TWO_HARMS_IN_A_FILLER, false, false]] },
   );
 });
 
