@@ -3,6 +3,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.io.PrintStream;
+import java.util.Map;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
@@ -52,6 +53,7 @@ public final class GroupMember {
       return ConsumeConcurrentlyStatus.RECONSUME_LATER;
     });
     consumer.start();
+    if (args[0].equals("pop")) awaitPopAssignment(consumer);
     say("ready");
     BufferedReader commands = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     for (String body = commands.readLine(); body != null; body = commands.readLine()) {
@@ -63,6 +65,13 @@ public final class GroupMember {
     say("closed");
     // Threads of the client live on.
     System.exit(0);
+  }
+
+  /** The client first asks for its assignment a second after its start. Other members could take all messages by then. */
+  private static void awaitPopAssignment(DefaultMQPushConsumer consumer) throws Exception {
+    Object rebalance = consumer.getDefaultMQPushConsumerImpl().getRebalanceImpl();
+    Map<?, ?> queues = (Map<?, ?>) rebalance.getClass().getMethod("getPopProcessQueueTable").invoke(rebalance);
+    while (queues.isEmpty()) Thread.sleep(20);
   }
 
   private static void say(String... fields) {
