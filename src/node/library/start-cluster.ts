@@ -1,6 +1,5 @@
 /** A cluster on free loopback ports and in a temporary folder. Its processes end with the caller's, however that ends. */
 import { mkdtempSync, rmSync } from 'node:fs';
-import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -10,28 +9,8 @@ import { exitCodeMeaning } from '../../cli/invocation/exit-codes.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';
 import { freePorts } from '../../io/node/ports.ts';
 import { ChildFailed, LocalCluster } from '../dev/local-cluster.ts';
+import { isReady, untilLevelRaised } from '../dev/node-probes.ts';
 import { HOST, planDev } from '../dev/plan.ts';
-
-const TIMEOUT_MS = 1_000;
-
-/**
- * Asks a local node's `/readyz`. It uses a bare socket, because test suites often intercept `fetch` and `node:http`.
- * @param address `host:port` of the HTTP port
- */
-function isReady(address: string): Promise<boolean> {
-  const { hostname, port } = new URL(`http://${address}`);
-  return new Promise((resolve) => {
-    let answer = '';
-    const socket = connect(Number(port), hostname).setEncoding('latin1');
-    socket.setTimeout(TIMEOUT_MS, () => socket.destroy());
-    socket.on('data', (text: string) => {
-      answer += text;
-    });
-    socket.on('error', () => resolve(false));
-    socket.on('close', () => resolve(answer.startsWith('HTTP/1.1 200 ')));
-    socket.write(`GET /readyz HTTP/1.1\r\nHost: ${address}\r\nConnection: close\r\n\r\n`);
-  });
-}
 
 export interface ClusterOptions {
   /** The number of nodes. Use 3 or 5 to test what happens when one dies. Default: 1. */
@@ -148,6 +127,7 @@ class TestCluster implements Cluster {
   async start(): Promise<void> {
     await this.#processes.start();
     for (const { http } of this.#plan.nodes) await until(() => isReady(http));
+    await untilLevelRaised(this.#plan.nodes.map(({ http }) => http));
     // A test that forgets to stop the cluster still ends.
     this.#processes.hold(false);
   }

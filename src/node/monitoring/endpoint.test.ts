@@ -117,6 +117,7 @@ class ScriptedNode implements NodeView {
     topic: (name: string) => TOPICS.find(({ topic }) => topic === name) ?? null,
     group: (name: string) => GROUPS.find(({ group }) => group === name) ?? null,
     topicCount: () => TOPICS.length,
+    featureLevel: 4,
     keyedTopics: () => [{ topic: 'pay', repeats: 3, conflicts: 1 }],
     groupCount: () => GROUPS.length,
     groups: () => GROUPS.map((each) => ({ ...each, isPaused: true as const })),
@@ -402,6 +403,7 @@ test('metrics show raft, disk, messages and process', async (t) => {
   counters.rejected.busy = 5;
   const seen = await samples(get);
   const expected = {
+    mqraft_feature_level: '4',
     mqraft_raft_term: '7',
     'mqraft_raft_role{role="leader"}': '1',
     'mqraft_raft_role{role="follower"}': '0',

@@ -142,7 +142,7 @@ export function healthText(
 export interface NodeView extends Pick<Replica, 'leadership' | 'onRoleChange'> {
   readonly state: Pick<
     DerivedState,
-    'topic' | 'group' | 'topicCount' | 'groupCount' | 'groups' | 'keyedTopics'
+    'topic' | 'group' | 'topicCount' | 'groupCount' | 'groups' | 'keyedTopics' | 'featureLevel'
   > & {
     readonly admin: Pick<DerivedState['admin'], 'paused'>;
     readonly holds: Pick<HoldsView, 'total' | 'earliestMs'>;

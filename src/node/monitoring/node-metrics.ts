@@ -97,6 +97,7 @@ export class NodeMetrics {
     const text = new MetricsText();
     const status = this.#replica.status();
     this.#writeRaft(text, status);
+    text.gauge('mqraft_feature_level', 'Feature level in force.', this.#replica.state.featureLevel);
     const standsBy = isStandby(status.membership.membership, status.nodeId);
     writeStandbys(text, standsBy, this.#sources.standbys?.() ?? null);
     this.#writeLog(text, status);

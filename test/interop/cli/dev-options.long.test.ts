@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
+import { FEATURE_LEVEL_MAX } from '../../../src/store/state/features/feature-levels.ts';
 import {
   aBasePort,
   aWorkingDirectory,
@@ -58,6 +59,15 @@ suite('options of mq-raft dev', { timeout: 120_000 }, () => {
       match(three.stderr, /holds a cluster of 1, not of 3/);
       const wipe = await run('dev', '--dir', 'elsewhere', '--wipe');
       equal(wipe.code, 10, 'nobody to ask');
+    });
+  });
+
+  test('a new cluster has every feature when it says that it runs', async () => {
+    await owning(async (owner) => {
+      const args = ['--nodes', '1', '--base-port', String(await aBasePort())];
+      const dev = await DevProcess.start(owner, aWorkingDirectory(owner), ...args);
+      const metrics = await (await fetch(`http://${dev.leader.http}/metrics`)).text();
+      equal(/^mqraft_feature_level (\d+)$/m.exec(metrics)?.[1], String(FEATURE_LEVEL_MAX));
     });
   });
 

@@ -3,6 +3,7 @@ import { equal, notEqual, ok, rejects } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import { startCluster } from '../../../src/bin/testing.ts';
+import { FEATURE_LEVEL_MAX } from '../../../src/store/state/features/feature-levels.ts';
 import { startExample } from '../helpers/example.ts';
 import { owning } from '../helpers/owner.ts';
 import { waitFor } from '../helpers/test-cluster.ts';
@@ -31,6 +32,15 @@ console.log(nodes[0].url);`;
           () => true,
         ),
       );
+    });
+  });
+
+  test('a new cluster has every feature at once', async () => {
+    await owning(async (owner) => {
+      const cluster = await startCluster();
+      owner.after(() => cluster.stop());
+      const metrics = await (await fetch(`${cluster.nodes[0]!.url}/metrics`)).text();
+      equal(/^mqraft_feature_level (\d+)$/m.exec(metrics)?.[1], String(FEATURE_LEVEL_MAX));
     });
   });
 
