@@ -87,6 +87,7 @@ export class Mover {
     const isBegun = (await this.#operator.ask(begin)) !== null;
     const isWatched = isBegun || wish.action === 'rebalance';
     const outcome = isWatched ? await this.#watch(name, wish, conduct) : 'refused';
+    if (!isWatched && moves.some(({ becomesFixed }) => becomesFixed)) this.#lookOn(wish.topic);
     for (const each of openings) each.untilMs = ledger.nowMs();
     for (const { becomesFixed, queueIds } of outcome === 'done' && isBegun ? moves : []) {
       saw(becomesFixed ? 'topic converted' : queueIds.length > 0 ? 'queues moved' : 'spread move');
@@ -127,6 +128,16 @@ export class Mover {
       );
       if (again.acceptsSkips !== undefined && !isCancelled) await this.#operator.ask(again);
     }
+  }
+
+  /** A conversion whose answer was lost goes on although its command failed, and leaves queues behind like any other. */
+  #lookOn(topic: string): void {
+    const { ledger, onlooker, timeline } = this.#world;
+    const fromMs = ledger.nowMs() - POLL_MS;
+    timeline.setTimer(PAUSE_MS.last, () => {
+      onlooker.mayHaveConverted(topic, { fromMs, untilMs: ledger.nowMs() });
+      if (onlooker.isConverting(topic)) this.#lookOn(topic);
+    });
   }
 
   /** A move whose answer was lost can be recorded although its command failed. Then another command names it. */

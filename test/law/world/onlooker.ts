@@ -66,6 +66,11 @@ export class Onlooker {
     return (this.#cluster.placementOf(topic)?.home ?? '') !== '';
   }
 
+  isConverting(topic: string): boolean {
+    const { home = '', topicId = '' } = this.#cluster.placementOf(topic) ?? {};
+    return home !== '' && topicId === '';
+  }
+
   createdFixed(topic: string): void {
     const { spans = [], topicId = '' } = this.#cluster.placementOf(topic) ?? {};
     this.#fixedIds.add(topicId);
