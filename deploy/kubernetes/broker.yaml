@@ -65,7 +65,7 @@ spec:
         - { name: key, secret: { secretName: "mq-raft-key", defaultMode: 288 } }
       containers:
         - name: broker
-          image: "mq-raft:0.6.0"
+          image: "mq-raft:0.7.0"
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           # The first three pods found the group. Later ones join with the token that `mq-raft member add` printed.
           command:

@@ -7,4 +7,4 @@ resources:
 images:
   - name: mq-raft
     newName: mq-raft
-    newTag: "0.6.0"
+    newTag: "0.7.0"

@@ -48,7 +48,7 @@ spec:
         - { name: key, secret: { secretName: "mq-raft-key", defaultMode: 288 } }
       containers:
         - name: namesrv
-          image: "mq-raft:0.6.0"
+          image: "mq-raft:0.7.0"
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           command:
             - mq-raft-namesrv

@@ -1,3 +1,9 @@
+/**
+ * The lowest feature level that this version serves: the highest of the release before. A broker group below it
+ * is migrated first, so only `apply` and the readers of stored data know lower levels.
+ */
+export const SERVED_LEVEL_MIN = 6;
+
 /** The feature level from which each feature exists (docs/compatibility.md). A released value never changes. */
 export const LEVEL_OF = {
   /** A delivery says how far it advances its queue. */

@@ -49,7 +49,7 @@ spec:
         - { name: tls, secret: { secretName: "mq-raft-tls", defaultMode: 288 } }
       containers:
         - name: namesrv
-          image: "mq-raft:0.6.0"
+          image: "mq-raft:0.7.0"
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           command:
             - mq-raft-namesrv

@@ -1,2 +1,2 @@
 /** The version of this build, shown in banners, metrics and `mq-raft version`. */
-export const VERSION = '0.6.0';
+export const VERSION = '0.7.0';
