@@ -7,7 +7,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
 
-const COMMON = ['base', 'io', 'protocol', 'rpc', 'compat'];
+const COMMON = ['base', 'io', 'protocol', 'rpc'];
 const SERVER = [...COMMON, 'raft', 'store', 'replica', 'client'];
 /** Folder -> folders it may import besides itself. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
@@ -16,7 +16,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   raft: ['base'],
   protocol: ['base', 'raft'],
   rpc: ['base', 'io', 'protocol'],
-  compat: ['base', 'io', 'protocol', 'rpc'],
   store: ['base', 'io', 'raft', 'protocol'],
   replica: [...COMMON, 'raft', 'store'],
   client: COMMON,

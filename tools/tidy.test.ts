@@ -14,17 +14,7 @@ const FUNCTION_LINES_MAX = 70;
 /** File -> allowed number of code lines. */
 const LONG_FILES: Readonly<Record<string, number>> = {};
 
-const COMMENTED_LAYERS = [
-  'raft',
-  'store',
-  'protocol',
-  'replica',
-  'broker',
-  'namesrv',
-  'io',
-  'rpc',
-  'compat',
-];
+const COMMENTED_LAYERS = ['raft', 'store', 'protocol', 'replica', 'broker', 'namesrv', 'io', 'rpc'];
 
 interface Ban {
   readonly pattern: RegExp;

@@ -6,7 +6,6 @@
  */
 
 import { unreachable } from '../base/assert.ts';
-import { hasReason } from '../compat/failure-reasons.ts';
 import type { Clock } from '../io/clock.ts';
 import {
   ADMIN_CALLS,
@@ -24,7 +23,7 @@ import {
 } from '../protocol/admin/admin.ts';
 import { withAllChecks } from '../protocol/admin/admin-plan.ts';
 import type { NodeHealth } from '../protocol/admin/admin-report.ts';
-import { worded } from '../protocol/failures/reasons.ts';
+import { hasReason, worded } from '../protocol/failures/reasons.ts';
 import { BrokerCallFailure, type CallClient, createCallClient } from './call-client.ts';
 import { Connections } from './connections.ts';
 import { ATTEMPT_TIMEOUT_MS, CHANGE_ATTEMPT_TIMEOUT_MS, STATUS_TIMEOUT_MS } from './limits.ts';

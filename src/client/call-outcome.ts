@@ -2,7 +2,6 @@
 
 import { unreachable } from '../base/assert.ts';
 import type { TaskReport } from '../base/task-progress.ts';
-import { hasReason, reasonOf } from '../compat/failure-reasons.ts';
 import {
   BrokerError,
   type BrokerReply,
@@ -12,7 +11,7 @@ import {
 } from '../protocol/broker-api.ts';
 import type { FailureReason } from '../protocol/failure-reason.ts';
 import { brokerError } from '../protocol/failures/errors.ts';
-import { worded } from '../protocol/failures/reasons.ts';
+import { hasReason, worded } from '../protocol/failures/reasons.ts';
 import { type AttemptOutcome, attemptsPhrase, type FailedAttempt } from './retry-rounds.ts';
 
 /** The refusal of a node that is starting, with what it is doing. */
@@ -41,7 +40,7 @@ export function outcomeOf(
       return troubled('busy', message, { reason });
     }
     case 'failure': {
-      const reason = reasonOf(reply) ?? undefined;
+      const { reason } = reply;
       if (reply.tasks !== undefined)
         return { kind: 'trouble', problem: new NodeStarting(reply.message, reply.tasks, reason) };
       if (hasReason(reply, 'servesNobody')) return troubled('busy', reply.message, { reason });

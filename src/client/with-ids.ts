@@ -1,8 +1,8 @@
 /** Looks up the ids that a request needs. They are looked up once, and every repeat of the request carries the same. */
 
-import { hasReason } from '../compat/failure-reasons.ts';
 import { BrokerError, type BrokerRequest } from '../protocol/broker-api.ts';
 import { brokerError } from '../protocol/failures/errors.ts';
+import { hasReason } from '../protocol/failures/reasons.ts';
 import type { Deleted } from '../protocol/requests/item-changes.ts';
 import type { IdentifyRequest, ItemId, WithIds } from '../protocol/requests/item-ids.ts';
 import { RESERVED_PREFIXES } from '../protocol/reserved-topics.ts';

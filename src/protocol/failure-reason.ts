@@ -1,7 +1,6 @@
 /**
  * Why a request failed, for programs. A failure's `code` is only its class, and its `message` is for people.
- * Reasons are declared in failures/. Read one with `reasonOf` (src/compat/failure-reasons.ts), which also understands
- * released versions.
+ * Reasons are declared in failures/. Test for one with `hasReason`.
  */
 export interface FailureReason {
   /** A `ReasonCode`, or one of a newer version, which is passed on unchanged. */

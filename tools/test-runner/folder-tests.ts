@@ -26,7 +26,6 @@ export const TESTS_OF_FOLDER: Readonly<Record<string, readonly string[]>> = {
   'src/broker/group/recovery/reconcile': [LAW, `${FAULTS}sites`, ...interop('sites')],
   'src/cli': ['test/transcript/', ...interop('cli', 'manual')],
   'src/client': ['src/client/', ...interop('clients', 'failover')],
-  'src/compat': interop('broker-groups', 'membership'),
   'src/config': interop('cli', 'deployment'),
   'src/io': interop('storage', 'security'),
   'src/namesrv': [LAW, ...interop('classic', 'failover')],

@@ -56,7 +56,6 @@ export const LONG_AFTER_CHANGES: readonly ChangeRule[] = [
   {
     // Formats and requests.
     changes: [
-      'src/compat/',
       'src/io/node/lock/',
       'src/protocol/',
       'src/replica/',

@@ -1,7 +1,7 @@
 /** Takes a poll to the broker groups that may have messages for it. */
 
-import { hasReason } from '../../compat/failure-reasons.ts';
 import type { Clock } from '../../io/clock.ts';
+import { hasReason } from '../../protocol/failures/reasons.ts';
 import type { LogEnd } from '../../protocol/requests/consume.ts';
 import { isFixed } from '../../protocol/topic-layout.ts';
 import {

@@ -3,8 +3,8 @@
  * instead, to which the rules of the topic apply.
  */
 import { mapBounded } from '../../base/map-bounded.ts';
-import { hasReason } from '../../compat/failure-reasons.ts';
 import { BrokerError, type OutgoingMessage } from '../../protocol/broker-api.ts';
+import { hasReason } from '../../protocol/failures/reasons.ts';
 import { addresseeOf } from '../../protocol/message/addressee.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
 import {

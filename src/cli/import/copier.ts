@@ -15,9 +15,9 @@ import {
   type SourceCluster,
   unlessForbidden,
 } from '../../client/rocketmq/source-cluster.ts';
-import { hasReason } from '../../compat/failure-reasons.ts';
 import type { Clock } from '../../io/clock.ts';
 import { BrokerError, type ImportProgress } from '../../protocol/broker-api.ts';
+import { hasReason } from '../../protocol/failures/reasons.ts';
 import {
   decodeMessageRecord,
   QUEUE_OFFSET_AT,

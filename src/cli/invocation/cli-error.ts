@@ -6,9 +6,9 @@
 import { GroupUnclear } from '../../client/admin-client.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { isReplacement } from '../../client/with-ids.ts';
-import { hasReason } from '../../compat/failure-reasons.ts';
 import { AdminError, type AdminFailureCode } from '../../protocol/admin/admin.ts';
 import { BrokerError, type BrokerErrorCode } from '../../protocol/broker-api.ts';
+import { hasReason } from '../../protocol/failures/reasons.ts';
 import { wrap } from '../output/text.ts';
 import { UserFileError } from './environment.ts';
 import { CLI_EXIT, type CliExit } from './exit-codes.ts';

@@ -2,7 +2,6 @@
 
 import { createHistogram } from 'node:perf_hooks';
 import type { CallOptions } from '../../client/routing-client.ts';
-import { reasonOf } from '../../compat/failure-reasons.ts';
 import { delay } from '../../io/pause.ts';
 import { BrokerError, type OutgoingMessage, type SendReceipt } from '../../protocol/broker-api.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -98,7 +97,7 @@ function quotaWaiter(invocation: Invocation): NonNullable<CallOptions['waitOut']
   const pace = new Pace(invocation, QUOTA_RETRIES_PER_SECOND);
   let isTold = false;
   return (error) => {
-    const reason = reasonOf(error);
+    const { reason } = error;
     if (reason?.code !== 'quotaRate') return null;
     const waitMs = Number(reason.values['waitMs']);
     if (!isTold) note(`slowing down: ${error.message}`);

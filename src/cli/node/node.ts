@@ -1,9 +1,9 @@
 /** `mq-raft node`: one node of the group. */
 
 import type { Command } from 'commander';
-import { hasReason } from '../../compat/failure-reasons.ts';
 import type { AdminChange } from '../../protocol/admin/admin.ts';
 import type { MemberHealth } from '../../protocol/admin/admin-report.ts';
+import { hasReason } from '../../protocol/failures/reasons.ts';
 import { runChange } from '../change/change.ts';
 import { changeEachGroup } from '../change/change-each-group.ts';
 import {

@@ -4,9 +4,9 @@ import type { Command } from 'commander';
 import { encodingOf } from '../../base/text-encoding.ts';
 import { accessReports } from '../../client/access-reports.ts';
 import { nodeLabel } from '../../client/every-node.ts';
-import { hasReason } from '../../compat/failure-reasons.ts';
 import { delay } from '../../io/pause.ts';
 import { BrokerError } from '../../protocol/broker-error.ts';
+import { hasReason } from '../../protocol/failures/reasons.ts';
 import {
   TOKEN_VALIDITY_MS_DEFAULT,
   TOKEN_VALIDITY_MS_MAX,

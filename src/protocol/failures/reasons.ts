@@ -161,3 +161,7 @@ export function quotedReason({ values }: FailureReason, name: string): FailureRe
 export function because(code: NodeState): { readonly reason: FailureReason } {
   return { reason: { code, values: {} } };
 }
+
+export function hasReason({ reason }: Worded, code: ReasonCode): boolean {
+  return reason?.code === code;
+}

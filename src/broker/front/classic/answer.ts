@@ -1,7 +1,7 @@
 /** The result of a handler, and the wire form of errors. */
 
 import { CorruptionError } from '../../../base/errors.ts';
-import { hasReason } from '../../../compat/failure-reasons.ts';
+import { hasReason } from '../../../protocol/failures/reasons.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import { BadField } from '../../../protocol/remoting/ext-fields.ts';
 import type { Frame } from '../../../protocol/remoting/frame.ts';

@@ -7,8 +7,7 @@
 import { clusterNameOf } from '../../../base/cluster-name.ts';
 import type { Gateway } from '../../../broker/cluster/gateway.ts';
 import type { BrokerCallClient } from '../../../client/broker-call-client.ts';
-import { hasReason } from '../../../compat/failure-reasons.ts';
-import { because } from '../../../protocol/failures/reasons.ts';
+import { because, hasReason } from '../../../protocol/failures/reasons.ts';
 import { lostText } from '../../../protocol/nodes/name-server.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import {

@@ -4,9 +4,9 @@
  * Nodes that a site failover, a restore or a declared loss has left behind keep their certificates. They may still run,
  * and only other servers can tell them to stop.
  */
-import { hasReason } from '../../../../compat/failure-reasons.ts';
+
 import type { Clock } from '../../../../io/clock.ts';
-import { type Worded, worded } from '../../../../protocol/failures/reasons.ts';
+import { hasReason, type Worded, worded } from '../../../../protocol/failures/reasons.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { holderName } from '../../../../protocol/requests/certificates.ts';
 import { incarnationOf } from '../../../../raft/incarnation.ts';

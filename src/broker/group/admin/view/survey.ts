@@ -5,11 +5,15 @@
 
 import type { NodeId } from '../../../../base/units.ts';
 import { BrokerCallFailure } from '../../../../client/broker-call-client.ts';
-import { hasReason } from '../../../../compat/failure-reasons.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import { type AdminReply, NO_OPTIONS } from '../../../../protocol/admin/admin.ts';
 import type { MemberHealth, NodeHealth } from '../../../../protocol/admin/admin-report.ts';
-import { type Worded, withReason, worded } from '../../../../protocol/failures/reasons.ts';
+import {
+  hasReason,
+  type Worded,
+  withReason,
+  worded,
+} from '../../../../protocol/failures/reasons.ts';
 import type { Member } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import type { AdminTransport } from '../admin-ports.ts';
