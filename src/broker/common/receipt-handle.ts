@@ -78,7 +78,7 @@ export function issuerSuffixOf(brokerGroup: string): string {
   return ISSUER_MARK + crc32(Buffer.from(brokerGroup)).toString(36).slice(-ISSUER_DIGITS);
 }
 
-/** undefined for the handle of an attempt, and for one that version 0.3.0 or earlier has issued. */
+/** undefined for a handle that has only a mark. */
 export function issuerOfReceipt(text: string, brokerGroups: readonly string[]): string | undefined {
   const base = firstIdOf(decodeReceiptHandle(text)?.deliveryId ?? '');
   return brokerGroups.find((each) => base.endsWith(issuerSuffixOf(each)));
@@ -86,7 +86,7 @@ export function issuerOfReceipt(text: string, brokerGroups: readonly string[]): 
 
 const OF_ATTEMPT = '#';
 
-/** A handle for clients that cannot keep one: a number stands for the delivery id. Below feature level 5 it is that of the attempt. */
+/** A handle for clients that cannot keep one: its mark stands for the delivery id. */
 export function handleOfAttempt(place: Omit<ReceiptHandle, 'deliveryId'>, attempt: number): string {
   return encodeReceiptHandle({ ...place, deliveryId: `${OF_ATTEMPT}${attempt}` });
 }
@@ -96,15 +96,8 @@ export function attemptOf(deliveryId: string): number | null {
   return deliveryId.startsWith(OF_ATTEMPT) ? Number(deliveryId.slice(OF_ATTEMPT.length)) : null;
 }
 
-/** A classic handle has 20 bits for the attempt and the mark. Lower numbers are the plain attempts of older versions. */
-const MARKED = { min: 2 ** 12, end: 2 ** 20, attemptCount: 16 } as const;
-const MARK_COUNT = (MARKED.end - MARKED.min) / MARKED.attemptCount;
-
-/** Without the mark, a slow consumer of a deleted topic would acknowledge the next topic's message at the same offset. */
-export function markedAttempt(attempt: number, topicNumber: number): number {
-  const { attemptCount, min } = MARKED;
-  return min + (topicNumber % MARK_COUNT) * attemptCount + (attempt % attemptCount);
-}
+/** A classic handle has 20 bits for the mark. A lower number names no delivery. */
+const MARKED = { min: 2 ** 12, end: 2 ** 20 } as const;
 
 /** Keeps the marks after a failover away from those of the lost entries, whose indexes are used again. */
 const MARKS_PER_INCARNATION = 2 ** 16;
@@ -118,14 +111,10 @@ export function deliveryMarkAt(appliedIndex: number, incarnation: number): strin
   return (MARKED.min + (count % (MARKED.end - MARKED.min))).toString(36);
 }
 
-/**
- * @returns the number by which a classic handle names the delivery; `none` if no classic client has the delivery, and
- * `attempt` if it is from below feature level 5
- */
-export function markOf(deliveryId: string): number | 'none' | 'attempt' {
-  const [, count, rest] = deliveryId.split('.');
-  if (rest === undefined) return count === undefined ? 'none' : 'attempt';
-  return rest.startsWith(ISSUER_MARK) ? 'none' : Number.parseInt(rest, 36);
+/** @returns the number by which a classic handle names the delivery; null if no classic client has it */
+export function markOf(deliveryId: string): number | null {
+  const [, , rest = ISSUER_MARK] = deliveryId.split('.');
+  return rest.startsWith(ISSUER_MARK) ? null : Number.parseInt(rest, 36);
 }
 
 /**
@@ -165,7 +154,7 @@ export function deliveryKeyOf({
 
 const CRASHES_MARK = '!';
 
-/** The id's second part for a suspect of several crashes. In the id, their number outlives the leader. Older versions ignore it. */
+/** The id's second part for a suspect of several crashes. In the id, their number outlives the leader. */
 export function withCrashCount(count: string, crashCount: number): string {
   return crashCount < 2 ? count : `${count}${CRASHES_MARK}${crashCount}`;
 }

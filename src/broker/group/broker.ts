@@ -185,7 +185,7 @@ export class Broker {
       ...inboundHandlers(context, putBack.keys),
       ...transactionHandlers(context),
       ...consumeHandlers(context, { receiving, deadLetterMover, deadLetters, renewer }),
-      ...spanHandlers(context, pulling),
+      ...spanHandlers(context, pulling.turns),
       ...pulling.handlers(),
       ...pulling.retryHandlers(),
       ...this.#followerReads.handlers(),

@@ -111,6 +111,4 @@ export const SEND_BACK = {
   comparedMax: 32,
   /** A client repeats a request within this time: it waits 5 s for an answer, and 5 s more before it consumes again. */
   repeatMsMax: 60_000,
-  /** Groups whose last reset the leader remembers. */
-  resetsMax: 10_000,
 } as const;

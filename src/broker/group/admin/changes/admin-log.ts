@@ -56,7 +56,7 @@ export class AdminLog {
         action,
         phase,
         planHash,
-        ...detailsOf(details, replica.state.admin.featureLevel),
+        ...detailsOf(details),
         configIndex: replica.status().membership.index,
       },
     });

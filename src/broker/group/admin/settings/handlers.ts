@@ -68,7 +68,7 @@ async function put(
     phase: 'done',
     planHash: '',
     configIndex: replica.status().membership.index,
-    ...detailsOf(worded('valueBefore', { value: before }), state.featureLevel),
+    ...detailsOf(worded('valueBefore', { value: before })),
   };
   await proposer.propose(proposer.requireTerm(), [
     commandRecord({ kind: 'settingPut', key, value, topic: topic ?? '' }),

@@ -5,7 +5,6 @@
  * a new consumer. One that only learns of the queue late would skip what was stored there meanwhile.
  */
 
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { OffsetGetRequest } from '../../../../protocol/requests/pull.ts';
 import type { ToldReader } from '../../../../protocol/requests/span-order.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
@@ -73,7 +72,6 @@ export function owedFromMsIn(
   if (clientId === undefined) return owedFromMs(state, { group, topic, clientId: '' });
   checkClientId(clientId);
   const key = { group, topic, clientId };
-  if (state.featureLevel < LEVEL_OF.readers) return null;
   const hasBegun = ((begunQueueBits(state, groupId, key) >> BigInt(queueId)) & 1n) === 1n;
   if (!hasBegun) return owedFromMs(state, key) ?? time.nowMs() + 1;
   // Its first message may have been stored in the millisecond in which it began.
@@ -163,7 +161,7 @@ export function readersToTell(
 /** @returns nothing if the table has these facts; null if it has no room for this broadcasting member */
 export function readerCommands(state: DerivedState, facts: ReaderFacts): readonly Command[] | null {
   const { clientId, group, queueBits = 0n, topic, traits = 0 } = facts;
-  if (state.featureLevel < LEVEL_OF.readers || group === TOOLS_GROUP) return [];
+  if (group === TOOLS_GROUP) return [];
   const known = state.rows(readers).get(facts);
   const hasNoStart = groupOfRetryTopic(topic) !== null || isLiteHome(topic);
   if (hasNoStart && (traits & TRAIT.namelessPull) === 0) return [];

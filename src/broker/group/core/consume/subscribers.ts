@@ -6,13 +6,11 @@
 import { LruCache } from '../../../../base/lru-cache.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { PULL_LIMITS as LIMITS, READERS } from '../../../common/limits/pull.ts';
 import { checkGroupName, retryTopicOf, TOOLS_GROUP } from '../../../common/names.ts';
-import { accountTime } from '../leader/account-fields.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { MessageLocks } from '../leader/message-locks.ts';
 import { commandRecord, type Proposer } from '../leader/proposer.ts';
@@ -154,15 +152,14 @@ export class Subscribers {
   }
 
   async #put(group: string, topic: string, isBroadcasting: boolean, traits = 0): Promise<void> {
-    const { state } = this.#options;
-    if (state.featureLevel < LEVEL_OF.subscriptions) return;
+    const { state, time } = this.#options;
     await this.#write({ group, topic }, () => {
       const reader = isBroadcasting
         ? []
         : this.#readerCommands({ group, topic, clientId: '', traits });
       if (state.pulling.isBroadcasting(group, topic) === isBroadcasting) return reader;
-      const when = accountTime(this.#options);
-      return [{ kind: 'subscriptionPut', group, topic, isBroadcasting, ...when }, ...reader];
+      const atMs = time.nowMs();
+      return [{ kind: 'subscriptionPut', group, topic, isBroadcasting, atMs }, ...reader];
     });
   }
 

@@ -8,8 +8,6 @@
 
 import type { NodeId } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
-import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { CLOCKS } from '../../../common/limits/cluster.ts';
 import { isNear, type OriginMs, SteadyClock } from './steady-clock.ts';
 
@@ -146,9 +144,4 @@ export class LeaderTime {
 function middlesOf(clocks: OriginMs[]): readonly [OriginMs, OriginMs] {
   clocks.sort((a, b) => a - b);
   return [clocks[(clocks.length - 1) >> 1] ?? 0, clocks[clocks.length >> 1] ?? 0];
-}
-
-/** The time that a command carries for message traces, once the group's feature level allows it. */
-export function traceTime(state: DerivedState, time: LeaderTime): { readonly atMs?: number } {
-  return state.featureLevel >= LEVEL_OF.traceTime ? { atMs: time.nowMs() } : {};
 }

@@ -1,16 +1,15 @@
 /**
  * Divides the work of a purge or deletion among entries, so that none holds a replica's thread for long (ADR-30). Each
  * function only prepares: the caller then proposes the command itself, which is correct with or without them. They do
- * nothing if that command is small, or below their feature level.
+ * nothing if that command is small.
  */
 
 import { assert } from '../../../../base/assert.ts';
 import { PhysicalOffset, type Term } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { WORK } from '../../../../store/state/features/stepwise/floor-raise.ts';
 import { subscribedTopics } from '../../../../store/state/tables/consumers/subscriber-table.ts';
-import { type Reason, timeAndActor } from './account-fields.ts';
+import { type Reason, reasonFields, timeAndActor } from './account-fields.ts';
 import type { LeaderTime } from './leader-time.ts';
 import type { Proposer } from './proposer.ts';
 
@@ -46,10 +45,10 @@ export async function raiseFloors(
   context: Context,
   term: Term,
   cut: Cut,
-  { cause, actor }: Reason,
+  reason: Reason,
   mayGoOn: () => Promise<boolean> = async () => true,
 ): Promise<Raised> {
-  const { entryWorkMax: workMax, proposer, state, time } = context;
+  const { entryWorkMax: workMax, proposer, state } = context;
   const { topic, beforeOffset, toQueueId = state.topic(topic)?.queueCount ?? 0 } = cut;
   let { fromQueueId = 0 } = cut;
   let deliveryCount = 0;
@@ -57,7 +56,7 @@ export async function raiseFloors(
   while (fromQueueId < toQueueId) {
     if (!(await mayGoOn())) return { isDone: false, deliveryCount };
     const range = { topic, beforeOffset, fromQueueId, toQueueId };
-    const why = { cause, atMs: time.nowMs(), ...timeAndActor(context, actor) };
+    const why = reasonFields(context, reason);
     const command = { kind: 'floorRaise', ...range, ...why, workMax } as const;
     const result = await proposer.proposeCommand(term, command);
     assert(result.kind === 'floorRaised', 'a step has its own result');
@@ -76,7 +75,6 @@ export async function prepareTopicDeletion(
   actor: string | undefined,
 ): Promise<void> {
   const { proposer, state } = context;
-  if (state.featureLevel < LEVEL_OF.stepwiseRemoval) return;
   const everything = { topic, beforeOffset: PhysicalOffset(Number.MAX_SAFE_INTEGER) };
   await raiseFloors(context, term, everything, { cause: 'topicDeleted', actor });
   for (const groups of partsOf(context, state.groupsOf(topic), () => topic)) {
@@ -95,27 +93,24 @@ export async function prepareGroupDeletion(
   },
   spared: readonly string[] = [],
 ): Promise<void> {
-  const { proposer, state, time } = context;
+  const { proposer, state } = context;
   const { group, withOffsets, actor } = deletion;
-  if (state.featureLevel < LEVEL_OF.stepwiseRemoval) return;
   const names = new Set(state.topicsOf(group));
   for (const { topic } of state.rows(subscribedTopics).rows({ group })) names.add(topic);
   for (const topic of spared) names.delete(topic);
   for (const topics of partsOf(context, [...names], (topic) => topic)) {
-    const when = { atMs: time.nowMs(), ...timeAndActor(context, actor) };
     await proposer.proposeCommand(term, {
       kind: 'groupLeave',
       group,
       topics,
       withOffsets,
-      ...when,
+      ...timeAndActor(context, actor),
     });
   }
 }
 
 export function needsSteps({ entryWorkMax, state }: Context, cut: Cut): boolean {
   const { topic, fromQueueId = 0, toQueueId = state.topic(topic)?.queueCount ?? 0 } = cut;
-  if (state.featureLevel < LEVEL_OF.stepwiseRemoval) return false;
   const { consumerOffsets, topicAccounts } = state.tables;
   const topicNumber = state.topicNumber(topic);
   const groupCount = topicAccounts.get(topicNumber)?.groupCount ?? 0;

@@ -2,13 +2,11 @@
 
 import { viewOf } from '../../../../base/bytes.ts';
 import { QueueOffset } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   encodeMessageRecord,
   type StoredMessage,
   SYS_FLAG,
   SYS_FLAG_AT,
-  withHoldId,
 } from '../../../../protocol/message/message-record.ts';
 import type { QueuePlace } from '../../../../protocol/message-contents.ts';
 import type { DerivedState, TopicConfig } from '../../../../store/state/derived-state.ts';
@@ -68,15 +66,6 @@ export function holdOfRecord(
 export function heldPlaceOf(state: DerivedState, name: HoldName, queueId: number) {
   const recallHandle = encodeHoldHandle(state, name);
   return { queueId, queueOffset: QueueOffset(0), physicalOffset: name.holdId, recallHandle };
-}
-
-/** The record for the queue. It names its hold, so that the producer's offset id finds it when the held record is gone. */
-export function releasedRecordOf(
-  { featureLevel }: DerivedState,
-  record: Uint8Array,
-  holdId: number,
-): Uint8Array {
-  return featureLevel < LEVEL_OF.releasedHolds ? record : withHoldId(record, holdId);
 }
 
 /** The message that consumers get, at its place in a queue. */

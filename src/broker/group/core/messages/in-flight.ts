@@ -10,7 +10,6 @@ import {
   attemptOf,
   decodeReceiptHandle,
   encodeReceiptHandle,
-  markedAttempt,
   markOf,
   type ReceiptHandle,
 } from '../../../common/receipt-handle.ts';
@@ -96,13 +95,7 @@ export function handleFor(
   const named = attemptOf(deliveryId);
   if (named === null) return handle;
   const inFlight = state.inFlightOf(group, topic, queueId).deliveries.at(queueOffset);
-  if (inFlight === null) return handle;
-  const { attempt } = inFlight;
-  const mark = markOf(inFlight.deliveryId);
-  const isCurrent =
-    mark === 'attempt'
-      ? named === attempt || named === markedAttempt(attempt, state.topicNumber(topic))
-      : named === mark;
+  const isCurrent = inFlight !== null && markOf(inFlight.deliveryId) === named;
   return isCurrent ? { ...handle, deliveryId: inFlight.deliveryId } : handle;
 }
 

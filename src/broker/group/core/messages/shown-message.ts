@@ -1,19 +1,13 @@
 /** Records have local offsets. The offsets that clients and operators see differ after a queue move or a failover. */
 
 import { PhysicalOffset, type ShownOffset, type WithLocalOffsets } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
 import { isHeld } from '../../../../protocol/message/message-record.ts';
 import { deliveredMessageOf } from '../../../../protocol/message-contents.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../../common/broker-api.ts';
-import {
-  decodeReceiptHandle,
-  handleOfAttempt,
-  markedAttempt,
-  markOf,
-} from '../../../common/receipt-handle.ts';
+import { decodeReceiptHandle, handleOfAttempt, markOf } from '../../../common/receipt-handle.ts';
 
 type Place = Pick<StoredMessage, 'topic' | 'queueId' | 'queueOffset'>;
 type Delivery = Parameters<typeof deliveredMessageOf>[1];
@@ -43,7 +37,7 @@ export function polledMessageOf(
   { isClassic }: Pick<ReceiveRequest, 'isClassic'>,
 ): DeliveredMessage {
   if (isClassic !== true) return shownMessageOf(state, stored, delivery);
-  const handle = classicHandleOf(state, delivery);
+  const handle = classicHandleOf(delivery.handle);
   const message = shownMessageOf(state, stored, { ...delivery, handle });
   const level = stored.properties.get(MESSAGE_PROPERTY.delayLevel);
   return level !== undefined && /^\d{1,9}$/.test(level)
@@ -51,13 +45,10 @@ export function polledMessageOf(
     : message;
 }
 
-/** Below the level, the next leader may be of a version that does not know the mark. */
-function classicHandleOf(state: DerivedState, { attempt, handle }: Delivery): string {
-  const place = state.featureLevel < LEVEL_OF.markedAttempts ? null : decodeReceiptHandle(handle);
-  if (place === null) return handle;
-  const mark = markOf(place.deliveryId);
-  if (typeof mark === 'number') return handleOfAttempt(place, mark);
-  return handleOfAttempt(place, markedAttempt(attempt, state.topicNumber(place.topic)));
+/** A delivery without a mark gets a number that names none. It expires, and the next one has a mark. */
+function classicHandleOf(handle: string): string {
+  const place = decodeReceiptHandle(handle);
+  return place === null ? handle : handleOfAttempt(place, markOf(place.deliveryId) ?? 0);
 }
 
 export function shownMessageOf(

@@ -6,7 +6,6 @@
 import { assert } from '../../../../base/assert.ts';
 import type { Term } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { ItemId, WithIds } from '../../../../protocol/requests/item-ids.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
@@ -118,7 +117,6 @@ class FencedProposer extends Proposer {
   override async propose(term: Term, records: readonly EncodedRecord[], onQueued?: () => void) {
     const [source, request] = [this.#source, this.#request];
     requireSameItems(source, request);
-    if (source.state.featureLevel < LEVEL_OF.itemIds) return super.propose(term, records, onQueued);
     assert(
       records.every(({ kind }) => kind === 'command'),
       'only commands are fenced',

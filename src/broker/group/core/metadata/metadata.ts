@@ -6,7 +6,6 @@
 import { assert } from '../../../../base/assert.ts';
 import type { Term } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { MESSAGE_TYPES } from '../../../../protocol/message/message-types.ts';
 import { TRACE_TOPIC } from '../../../../protocol/reserved-topics.ts';
 import type {
@@ -278,8 +277,14 @@ export class Metadata {
     if (known === null) this.#capacity.requireRoom('consumer-groups-max', group);
     if (known?.maxAttempts === maxAttempts && this.#state.groupUse(group) === null) return null;
     const [fifo, atMs] = [known?.fifo ?? false, this.#time.nowMs()];
-    const origin = isAutomatic && this.#state.featureLevel >= LEVEL_OF.groupUse && { isAutomatic };
-    return { kind: 'groupPut', group, maxAttempts, fifo, atMs, ...origin };
+    return {
+      kind: 'groupPut',
+      group,
+      maxAttempts,
+      fifo,
+      atMs,
+      ...(isAutomatic && { isAutomatic }),
+    };
   }
 
   async #put(term: Term, ...commands: readonly Command[]): Promise<boolean> {

@@ -99,8 +99,6 @@ export class OrderElection {
       return (await groups.ask(brokerGroup, request, MOVED_SENDS.questionMs)).isOrderHome;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      // Below feature level 4, only the routing node has asked that broker group (cluster/placement.ts).
-      if (error.code === 'unsupported') return false;
       const condition = worded('groupAnswers', { brokerGroup });
       throw brokerError('orderHomeUnknown', { topic, condition });
     }

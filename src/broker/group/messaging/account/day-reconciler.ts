@@ -3,7 +3,6 @@
 import { DAY_MS } from '../../../../base/durations.ts';
 import { dayLeadsIn, isTimeZone } from '../../../../base/time-zone.ts';
 import { PeriodicTask } from '../../../../io/periodic-task.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { ACCOUNT_LIMITS } from '../../../../protocol/requests/account.ts';
 import { type DayRule, UTC_DAYS } from '../../../../store/state/tables/account/forms.ts';
 import type { GroupContext, LeaderTask } from '../../core/context.ts';
@@ -42,7 +41,7 @@ export class DayReconciler implements LeaderTask {
     const timeZone = settings.get('time-zone');
     const isUtc = timeZone === UTC_DAYS.timeZone && calendar.rules.length === 0;
     // An older runtime may not know a zone that another leader has accepted.
-    if (isUtc || state.featureLevel < LEVEL_OF.businessDay || !isTimeZone(timeZone)) return;
+    if (isUtc || !isTimeZone(timeZone)) return;
     const today = calendar.todayAt(time.nowMs());
     const coming = comingRules(timeZone, today, calendar.ruleOf(today));
     const textOf = (rules: readonly DayRule[]) =>

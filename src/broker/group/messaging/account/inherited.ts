@@ -5,7 +5,6 @@
 
 import { LogIndex, type Term } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   ACCOUNT_LIMITS,
   type AccountExport,
@@ -33,14 +32,13 @@ import { type End, type History, PART } from './final-account.ts';
 import { groupCountsOf, isTopicBalanced, NO_TOPIC_COUNTS } from './topic-account.ts';
 import { isPageFull, READ_ROWS_MAX } from './topic-losses.ts';
 
-/** Does nothing below the feature level; answers then name the group as missing. @throws BrokerError, LeadershipLost */
+/** @throws BrokerError, LeadershipLost */
 export async function inheritAccount(
   context: GroupContext,
   brokerGroup: string,
   callMs: number,
 ): Promise<void> {
-  const { brokerGroups, proposer, state } = context;
-  if (state.featureLevel < LEVEL_OF.inheritedAccount) return;
+  const { brokerGroups, proposer } = context;
   const term = proposer.requireTerm();
   let from: AccountExport['next'] = { topic: '', afterGroup: '', loss: null };
   for (let isFirst = true; from !== null; isFirst = false) {

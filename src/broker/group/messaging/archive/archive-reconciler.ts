@@ -4,7 +4,6 @@ import { CorruptionError } from '../../../../base/errors.ts';
 import { LruCache } from '../../../../base/lru-cache.ts';
 import { LogIndex } from '../../../../base/units.ts';
 import { ARCHIVE_NAME_LENGTH_MAX, NO_ARCHIVE } from '../../../../protocol/archive-url.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type {
   ArchiveLag,
   ArchiveReportRequest,
@@ -94,7 +93,7 @@ export class ArchiveReconciler implements LeaderTask {
           manifest,
           clusterId,
           url,
-          ...(keyFile !== '' && state.featureLevel >= LEVEL_OF.purgeUndo && { keyFile }),
+          ...(keyFile !== '' && { keyFile }),
         });
     }
     const mark = markNow() ?? null;

@@ -7,7 +7,6 @@
 
 import { assert } from '../../../../base/assert.ts';
 import type { Term } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
 import { deadLetterOf } from '../../../../protocol/message-contents.ts';
 import type { DeathReason } from '../../../../protocol/requests/dead-letters.ts';
@@ -19,7 +18,6 @@ import type {
 } from '../../../../store/state/derived-state.ts';
 import { deadLetterTopicOf } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { accountTime } from '../../core/leader/account-fields.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 import { type MessageKey, messageKey } from '../../core/leader/message-locks.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
@@ -100,14 +98,13 @@ export class DeadLetterMover {
     message: StoredMessage,
     { inFlight, reason }: { readonly inFlight: InFlight; readonly reason: DeathReason },
   ): Promise<HandleOutcome> {
-    const { appender, counters, metadata, replica, storeHost, wake } = this.#context;
+    const { appender, counters, metadata, replica, storeHost, time, wake } = this.#context;
     const { group, topic, queueId, queueOffset, deliveryId } = name;
     // A consumer group that was deleted meanwhile has no settings, so the default topic is used.
     const config = replica.state.group(group) ?? { group, deadLetterTopic: null };
     const target = (await metadata.deadLetterTopic(deadLetterTopicOf(config))).topic;
     const { attempt: attempts, clientId } = inFlight;
     const death = { group, topic, queueId, queueOffset, attempts, reason, clientId };
-    const when = accountTime(this.#context);
     const note = {
       kind: 'originalNote',
       topic,
@@ -124,9 +121,10 @@ export class DeadLetterMover {
           group,
           topic,
           deliveries: [{ queueId, queueOffset, deliveryId }],
-          ...(when.atMs !== undefined && { ...when, isDead: true }),
+          atMs: time.nowMs(),
+          isDead: true,
         }),
-        ...(replica.state.featureLevel < LEVEL_OF.keepUnconsumed ? [] : [commandRecord(note)]),
+        commandRecord(note),
       ],
       sizeBytes: roughSizeOf(message),
       whenMoved: 'passOn',

@@ -135,7 +135,7 @@ export class AccessFreshness implements Freshness {
     const { replica } = this.#context;
     if (replica.leadership() === null) return this.#staleNodeIds;
     const { membership, peers } = replica.status();
-    // A learner that has not asked yet is still copying the log. A voter of an older version may never ask.
+    // A learner that has not asked yet is still copying the log.
     const isStale = (id: NodeId) => this.#reports.get(id) ?? !isVoter(membership.membership, id);
     return peers
       .filter(({ nodeId, isBuilding }) => isBuilding || (this.#options.hasKey && isStale(nodeId)))
@@ -248,7 +248,7 @@ export class AccessFreshness implements Freshness {
       this.#noteOwnCatalogue(askedAtMs);
       return;
     }
-    // An older leader does not report the age, so its copy of the catalogue is trusted.
+    // A node without a cluster key is told neither the age nor the digest.
     const { catalogueAgeMs = 0, rulesDigest, staleNodeIds = [] } = position;
     const atMs = askedAtMs - catalogueAgeMs;
     this.#staleNodeIds = staleNodeIds;

@@ -8,7 +8,6 @@
 
 import { CorruptionError } from '../../../../base/errors.ts';
 import { QueueOffset } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { standsBy } from '../../../../raft/standbys.ts';
 import {
   BrokerError,
@@ -58,9 +57,9 @@ export class FollowerReads {
     readHere: ReadHere,
     signal: AbortSignal,
   ): Promise<BrokerResponse | null> {
-    const { counters, replica, state } = this.#context;
+    const { counters, replica } = this.#context;
     const isAlone = replica.leader() === null;
-    if (state.featureLevel < LEVEL_OF.followerReads || !this.#isSound()) return null;
+    if (!this.#isSound()) return null;
     try {
       const answer = await (isAlone
         ? this.#unconfirmed(request, readHere)

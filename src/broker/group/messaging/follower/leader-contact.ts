@@ -7,7 +7,6 @@
 
 import type { NodeId } from '../../../../base/units.ts';
 import type { Timer } from '../../../../io/clock.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { ReadPositionRequest } from '../../../../protocol/requests/follower-reads.ts';
 import type { AnswerTo, BrokerRequest } from '../../../common/broker-api.ts';
 import { FRESHNESS } from '../../../common/freshness.ts';
@@ -37,8 +36,8 @@ export interface ContactObserver {
 
 interface Target {
   readonly index: number;
-  /** It is from the leader's status, which counts as a proof only below feature level 3. */
-  readonly isFromStatus: boolean;
+  /** A majority has confirmed it. Otherwise it is from the leader's status, and serves only for readiness. */
+  readonly isProof: boolean;
 }
 
 /** Half a minute of retries. A node that is further behind gains nothing from an older position. */
@@ -78,7 +77,6 @@ export class LeaderContact {
     this.#context = context;
     this.#observer = observer;
     this.#nodeId = replica.status().nodeId;
-    let { featureLevel } = replica.state;
     replica.onRoleChange(() => this.#onChange());
     replica.onLeadership(() => this.#onChange());
     replica.state.watch((changes) => {
@@ -87,9 +85,6 @@ export class LeaderContact {
     replica.onApplied(({ index }) => {
       if (this.#unreached.length > 0) this.#noteReached();
       for (const [wake, wanted] of this.#catchingUp) if (wanted <= index) wake();
-      if (featureLevel === replica.state.featureLevel) return;
-      featureLevel = replica.state.featureLevel;
-      this.#confirmIn(0);
     });
     this.#onChange();
   }
@@ -138,10 +133,10 @@ export class LeaderContact {
     if (target !== null) {
       this.#unreached = [...this.#unreached.slice(1 - UNREACHED_MAX), { ...question, ...target }];
       this.#noteReached();
-      if (this.#isProof(target) && replica.state.appliedIndex < target.index)
+      if (target.isProof && replica.state.appliedIndex < target.index)
         await this.#untilApplied(target.index);
     }
-    const isAnswered = target !== null && this.#isProof(target);
+    const isAnswered = target?.isProof === true;
     this.#observer.onOutcome(isAnswered ? question : null);
     return isAnswered && replica.state.appliedIndex >= target.index;
   }
@@ -180,45 +175,34 @@ export class LeaderContact {
     const outcome = await replica.readBarrier();
     if (outcome.kind !== 'ok') return null;
     this.#observer.onPosition(question, 'own');
-    return { index: outcome.index, isFromStatus: false };
+    return { index: outcome.index, isProof: true };
   }
 
-  /**
-   * Below feature level 3, a leader reports its position only in its status. No majority confirms the status, so it can be
-   * outdated by as long as a leader takes to notice that it is cut off.
-   */
   async #askLeader(question: Question, delivered: readonly Delivered[]): Promise<Target | null> {
     const { replica, state, time } = this.#context;
     const [leader, steadyMs] = [replica.leader(), time.steadyMs()];
     const own = { delivered, nodeId: this.#nodeId, appliedIndex: state.appliedIndex, steadyMs };
     const request = { kind: 'readPosition', ...own, ...this.#observer.report() } as const;
-    const position = state.featureLevel < LEVEL_OF.followerReads ? null : await this.ask(request);
+    const position = await this.ask(request);
     if (position !== null) {
       if (leader !== null) time.hear(leader, position.timeMs);
       this.#observer.onPosition(question, position);
-      return { index: position.appliedIndex, isFromStatus: false };
+      return { index: position.appliedIndex, isProof: true };
     }
     const status = (await this.ask({ kind: 'status' }))?.status;
     if (status?.role !== 'leader') return null;
     if (state.appliedIndex >= status.commitIndex) this.levelAtMs = question.askedAtMs;
-    return status.serving ? { index: status.commitIndex, isFromStatus: true } : null;
-  }
-
-  /** Final only when the target is applied: a node that replays the log is at an old level, whatever its leader's is. */
-  #isProof({ isFromStatus }: Target): boolean {
-    return !isFromStatus || this.#context.state.featureLevel < LEVEL_OF.followerReads;
+    return status.serving ? { index: status.commitIndex, isProof: false } : null;
   }
 
   #noteReached(): void {
     const { clock, state } = this.#context;
     const nowMs = clock.monotonicMs();
-    this.#unreached = this.#unreached.filter((target) => {
-      const { askedAtMs, index, isFromStatus, number } = target;
+    this.#unreached = this.#unreached.filter(({ askedAtMs, index, isProof, number }) => {
       if (index > state.appliedIndex) return true;
       // Readiness needs no proof, and must not depend on the leader accepting administration from this address.
       if (nowMs - askedAtMs <= FRESHNESS.caughtUpMsMax) this.#caughtUpAtMs = nowMs;
-      if (!this.#isProof(target)) return false;
-      if (isFromStatus) this.#observer.onPosition(target, { appliedIndex: index });
+      if (!isProof) return false;
       this.confirmedAtMs = Math.max(this.confirmedAtMs, askedAtMs);
       this.confirmedNumber = Math.max(this.confirmedNumber, number);
       this.#confirmedIndex = Math.max(this.#confirmedIndex, index);

@@ -4,6 +4,7 @@
  *
  * A message that cannot be read here, because of a bad sector, blocks no other and is retried later.
  */
+
 import { readU64, viewOf } from '../../../../base/bytes.ts';
 import { CorruptionError } from '../../../../base/errors.ts';
 import type { Term } from '../../../../base/units.ts';
@@ -12,6 +13,7 @@ import {
   QUEUE_ID_AT,
   QUEUE_OFFSET_AT,
   verifyBody,
+  withHoldId,
 } from '../../../../protocol/message/message-record.ts';
 import { groupOfRetryTopic } from '../../../../protocol/reserved-topics.ts';
 import { EntriesGone } from '../../../../store/log/commit-log.ts';
@@ -23,7 +25,7 @@ import { isReservedKind } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { holdKey, type ReleaseLock } from '../../core/leader/message-locks.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
-import { queueOfHeld, releasedRecordOf } from '../../core/messages/hold-records.ts';
+import { queueOfHeld } from '../../core/messages/hold-records.ts';
 import { nearQueueOf } from '../../core/messages/queue-choice.ts';
 import { appendReleased } from '../once/released-keys.ts';
 import { allOutcomes, firstEntryOf, sizeBytesOf } from './hold-batch.ts';
@@ -143,7 +145,7 @@ export class DueDeliverer {
     queueId: number,
     due: readonly DueMessage[],
   ): Promise<void> {
-    const { counters, state, time } = this.#context;
+    const { counters, time } = this.#context;
     const { topic } = config;
     const holds = due.map(({ hold: { holdId } }) => ({ holdId }));
     const end = { kind: 'holdEnd', topic, holds, outcome: 'delivered', knownUntilMs: 0 } as const;
@@ -153,9 +155,8 @@ export class DueDeliverer {
     const release = { topic, queueId, holds };
     await appendReleased(this.#context, release, {
       term,
-      messages: due.map(({ hold, record }) =>
-        isRetry ? record : releasedRecordOf(state, record, hold.holdId),
-      ),
+      // The record names its hold, so that the producer's offset id finds it when the held record is gone.
+      messages: due.map(({ hold, record }) => (isRetry ? record : withHoldId(record, hold.holdId))),
       commands: [command],
       sizeBytes: due.reduce((sum, { hold }) => sum + hold.sizeBytes, command.bytes.length),
     });

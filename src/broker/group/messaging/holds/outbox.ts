@@ -21,7 +21,6 @@ import { BrokerError } from '../../../common/broker-api.ts';
 import { isExpected } from '../../../common/leadership-lost.ts';
 import { HOLDS, MOVED_SENDS } from '../../../common/limits/produce.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { accountTime } from '../../core/leader/account-fields.ts';
 import { shownPhysicalOf } from '../../core/messages/shown-message.ts';
 import { firstEntryOf } from './hold-batch.ts';
 
@@ -114,9 +113,9 @@ async function passBatch(context: GroupContext, { topic, oldest }: QueueHead): P
     kind: 'holdEnd',
     topic,
     holds: batch.map(({ holdId }) => ({ holdId })),
-    outcome: passedOnBy(clusterId, state.featureLevel),
+    outcome: passedOnBy(clusterId),
     knownUntilMs: time.nowMs() + PASSED_KNOWN_MS,
-    ...accountTime(context),
+    atMs: time.nowMs(),
   });
   return true;
 }

@@ -9,7 +9,6 @@ import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { HOLDS } from '../../../common/limits/produce.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { accountTime } from '../../core/leader/account-fields.ts';
 import { freshAnswer } from '../../core/leader/fresh-answer.ts';
 import { decided, type Handlers } from '../../core/leader/handlers.ts';
 import { holdKey } from '../../core/leader/message-locks.ts';
@@ -58,7 +57,7 @@ async function recall(
       holds: [{ holdId }],
       outcome: RECALLED,
       knownUntilMs: time.nowMs() + HOLDS.outcomeKnownMs,
-      ...accountTime({ state: replica.state, time }),
+      atMs: time.nowMs(),
     });
     assert(result.kind === 'holdsEnded', 'the end of a hold has its own result');
     if (result.before[0] === null) {

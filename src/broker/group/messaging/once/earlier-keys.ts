@@ -149,7 +149,7 @@ export async function answerAboutKeys(
   { keys, topic, topicId }: KeyHoldersRequest,
 ): Promise<Answer> {
   if (
-    keys.length > ONCE.answeredKeysMax ||
+    keys.length > ONCE.askedKeysMax ||
     keys.some(({ key }) => Buffer.byteLength(key) > ONCE_KEY_SIZE_BYTES_MAX)
   )
     throw new BrokerError('badRequest', 'The request has too many keys, or one that is too long.');
@@ -159,9 +159,8 @@ export async function answerAboutKeys(
     if (!state.tables.onceKeys.mayHave(topicNumber, sought.key)) return [];
     const { holder } = await own.find(topic, sought);
     if (holder === null) return [];
-    const head = keys.length > ONCE.askedKeysMax ? undefined : holder.head;
     const physicalOffset = shownPhysicalOf(state, holder.physicalOffset);
-    return [{ ...holder, head, physicalOffset, number }];
+    return [{ ...holder, physicalOffset, number }];
   });
   const holders = (await Promise.all(searches)).flat();
   const times = onceTimesOf(state.tables, topicNumber);

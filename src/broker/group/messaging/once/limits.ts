@@ -2,8 +2,6 @@
 export const ONCE = {
   /** Maximum keys in one request to an earlier owner. Its answer may have the properties of that many messages. */
   askedKeysMax: 64,
-  /** Version 0.5.0 asks about this many, and its answers have no properties. */
-  answeredKeysMax: 1_024,
   /** A refusal names this many differences. */
   namedDifferencesMax: 8,
   /** Maximum concurrent look-ups that read the index or a record. Each may hold a body. */

@@ -1,14 +1,12 @@
 /** The once-key period of a topic, and how far back its keys are remembered. */
 
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { ONCE_SINCE_SETTING } from '../../../../protocol/topic-settings.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { onceTimesOf } from '../../../../store/state/features/messages/once-times.ts';
 import { settingRows, topicSetting } from '../../../../store/state/features/settings/settings.ts';
 
-/** 0 if the topic has none. A broker group that joins at a lower feature level copies the setting, and must not act on it. */
+/** 0 if the topic has none. */
 export function periodMsOf(state: DerivedState, topic: string): number {
-  if (state.featureLevel < LEVEL_OF.once) return 0;
   return topicSetting(state.tables, state.topicNumber(topic), 'onceMs');
 }
 

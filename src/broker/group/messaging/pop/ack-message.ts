@@ -14,7 +14,6 @@ import { CONSUME_LIMITS } from '../../../common/limits/consume.ts';
 import type { ReceiptHandle } from '../../../common/receipt-handle.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { freshAnswer } from '../../core/leader/fresh-answer.ts';
-import { traceTime } from '../../core/leader/leader-time.ts';
 import { messageKey, type ReleaseLock } from '../../core/leader/message-locks.ts';
 import { deliveryOf, handleFor, hasSuccessor } from '../../core/messages/in-flight.ts';
 
@@ -129,9 +128,8 @@ export class AckMessage {
     topic: string,
     deliveries: readonly ReceiptHandle[],
   ): Promise<readonly HandleOutcome[]> {
-    const { proposer, replica, time } = this.#context;
-    const when = traceTime(replica.state, time);
-    const command = { kind: 'acknowledge', group, topic, deliveries, ...when } as const;
+    const { proposer, time } = this.#context;
+    const command = { kind: 'acknowledge', group, topic, deliveries, atMs: time.nowMs() } as const;
     const result = await proposer.proposeCommand(proposer.requireTerm(), command);
     assert(result.kind === 'acknowledged', 'an acknowledgement has its own result');
     assert(result.outcomes.length === deliveries.length, 'each delivery has its outcome');

@@ -12,7 +12,6 @@
 
 import { assert } from '../../../../base/assert.ts';
 import { retryDelayMs } from '../../../../protocol/group-policy.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { nextAttemptOf } from '../../../../store/state/tables/consumers/deliveries.ts';
 import { BrokerError, type ChangeInvisibleRequest } from '../../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../../common/limits/consume.ts';
@@ -24,7 +23,6 @@ import {
   successorOf,
 } from '../../../common/receipt-handle.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { traceTime } from '../../core/leader/leader-time.ts';
 import { messageKey } from '../../core/leader/message-locks.ts';
 import { deliveryOf, handleFor, handleOf, invalidHandle } from '../../core/messages/in-flight.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
@@ -51,7 +49,7 @@ export class ChangeInvisible {
     const successor = { ...handle, deliveryId: successorOf(handle.deliveryId) };
     const prolonged = { ...handle, deliveryId: prolongedOf(handle.deliveryId) };
     try {
-      const isSuspended = request.isSuspended === true && state.featureLevel >= LEVEL_OF.suspension;
+      const isSuspended = request.isSuspended === true;
       if (!isSuspended && this.#isLastFailure(handle)) {
         const outcome = await this.#deadLetterMover.move(handle, 'failed');
         if (outcome !== 'ok') throw noLongerInFlight(outcome);
@@ -67,7 +65,7 @@ export class ChangeInvisible {
           isSuspended ||
           request.invisibleMs === 0 ||
           isGivenBack(handle.deliveryId);
-        const next = givesBack || state.featureLevel < LEVEL_OF.suspects ? successor : prolonged;
+        const next = givesBack ? successor : prolonged;
         const change = { newDeliveryId: next.deliveryId, isSuspended };
         const isRetryOfPush = request.lacksDelayList === true && inFlight.autoRenew && !isSuspended;
         const retry = isRetryOfPush ? state.group(group)?.retry : null;
@@ -100,7 +98,7 @@ export class ChangeInvisible {
       kind: 'changeInvisible',
       ...handle,
       ...change,
-      ...traceTime(this.#context.state, time),
+      atMs: time.nowMs(),
       invisibleUntilMs: time.nowMs() + invisibleMs,
     });
     assert(result.kind === 'invisibleChanged', 'a change has its own result');

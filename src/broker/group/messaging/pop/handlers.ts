@@ -1,7 +1,6 @@
 /** The requests of pop consumers, and the operator requests on dead letters. */
 
 import { unreachable } from '../../../../base/assert.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { HandleOutcome } from '../../../../store/state/derived-state.ts';
 import type { DeadLetterRequest } from '../../../common/broker-api.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
@@ -102,8 +101,7 @@ async function deadLetter(
 ): Promise<void> {
   const handle = handleFor(replica.state, request, request.handle);
   if (handle === null) throw invalidHandle('does not belong to this consumer group and topic');
-  const isTooLarge = request.isTooLarge && replica.state.featureLevel >= LEVEL_OF.sizeDeaths;
-  const reason = isTooLarge ? 'tooLarge' : 'givenUp';
+  const reason = request.isTooLarge ? 'tooLarge' : 'givenUp';
   const move = async (): Promise<HandleOutcome> => {
     if (replica.state.topic(handle.topic) === null) return 'gone';
     return deadLetterMover.move(handle, reason).finally(() => wake(handle.group, handle.topic));

@@ -32,7 +32,6 @@ import {
   handleFor,
 } from '../../core/messages/in-flight.ts';
 import type { DeadLetterMover, MoveConditions } from '../dead-letters/dead-letter-mover.ts';
-import { LeaderRenewal } from './leader-renewal.ts';
 import { isExhausted } from './queue-survey.ts';
 import type { Suspects } from './suspects.ts';
 
@@ -47,9 +46,7 @@ export class InvisibilityRenewer implements LeaderTask {
   readonly #context: GroupContext;
   readonly #deadLetterMover: DeadLetterMover;
   readonly #suspects: Suspects;
-  readonly #own: LeaderRenewal;
   readonly #scans: PeriodicTask;
-  #renewing = false;
   /** Deliveries that an earlier sweep of this round tried to move. Those that stay must not starve the others. */
   #triedKeys: ReadonlySet<string> = new Set();
 
@@ -57,9 +54,8 @@ export class InvisibilityRenewer implements LeaderTask {
     this.#context = context;
     this.#deadLetterMover = deadLetterMover;
     this.#suspects = suspects;
-    this.#own = new LeaderRenewal(context);
     this.#scans = new PeriodicTask(context.clock, () => {
-      this.scan();
+      this.#sweep(context.time.nowMs());
       return AUTO_RENEW.scanPeriodMs;
     });
     context.time.onSetBack((byMs) => this.#bringForward(byMs));
@@ -68,18 +64,11 @@ export class InvisibilityRenewer implements LeaderTask {
   start(): void {
     // Absorbs a clock correction from before this leadership: the last leader already moved the deadlines.
     this.#context.time.nowMs();
-    this.#own.noteNodes([]);
     this.#scans.start(AUTO_RENEW.scanPeriodMs);
   }
 
   stop(): void {
     this.#scans.stop();
-  }
-
-  scan(): void {
-    const nowMs = this.#context.time.nowMs();
-    this.#sweep(nowMs);
-    if (this.#own.isNeeded) this.#renewUnasked(nowMs);
   }
 
   async renew(request: RenewRequest): Promise<readonly AckOutcome[]> {
@@ -94,7 +83,8 @@ export class InvisibilityRenewer implements LeaderTask {
       renewals.push(changeOf(name, nowMs + AUTO_RENEW.invisibleMs));
       return 'ok';
     });
-    await this.#propose(renewals);
+    const count = await this.#change(renewals);
+    this.#context.counters.renewed += count;
     return outcomes;
   }
 
@@ -178,30 +168,6 @@ export class InvisibilityRenewer implements LeaderTask {
   #isLocked({ group, topic, queueId, inFlight }: InFlightMessage): boolean {
     const key = messageKey(group.group, topic.topic, queueId, inFlight.queueOffset);
     return this.#context.locks.isLocked(key);
-  }
-
-  #renewUnasked(nowMs: number): void {
-    this.#own.noteNodes(this.#inFlightMessages());
-    // Rounds do not overlap; the next one finds what is left.
-    if (this.#renewing) return;
-    const renewals = [...this.#messagesDue(nowMs, nowMs + AUTO_RENEW.renewBelowMs - 1)]
-      .filter(({ inFlight }) => this.#mayRenew(inFlight, nowMs) && this.#own.hasArrived(inFlight))
-      .filter((message) => !this.#isLocked(message))
-      .map((message) => changeOf(nameOf(message), nowMs + AUTO_RENEW.invisibleMs));
-    if (renewals.length === 0) return;
-    this.#renewing = true;
-    runInBackground(async () => {
-      try {
-        await this.#propose(renewals);
-      } finally {
-        this.#renewing = false;
-      }
-    });
-  }
-
-  async #propose(renewals: readonly ChangeInvisibleCommand[]): Promise<void> {
-    const count = await this.#change(renewals);
-    this.#context.counters.renewed += count;
   }
 
   /** @returns how many took effect */

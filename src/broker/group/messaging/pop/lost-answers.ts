@@ -9,7 +9,6 @@
 
 import { LruCache } from '../../../../base/lru-cache.ts';
 import type { Term } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { InFlight, TopicConfig } from '../../../../store/state/derived-state.ts';
 import type { ChangeInvisibleCommand } from '../../../../store/state/tables/consumers/formats.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../../common/broker-api.ts';
@@ -185,7 +184,7 @@ export class LostAnswers {
       // A new handle ends the renewals.
       await this.#change(name, isAlone ? pauseMs : 0, {
         newDeliveryId: successorOf(name.deliveryId),
-        isSuspended: !isAlone && replica.state.featureLevel >= LEVEL_OF.suspension,
+        isSuspended: !isAlone,
       });
     });
   }

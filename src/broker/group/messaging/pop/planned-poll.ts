@@ -25,10 +25,7 @@ export interface PlannedMessage {
 }
 
 /** Only the queues in which something changes. */
-export function queuesOf(
-  { plan, messages }: PlannedPoll,
-  maySayMoves: boolean,
-): readonly QueueDeliveries[] {
+export function queuesOf({ plan, messages }: PlannedPoll): readonly QueueDeliveries[] {
   const deliveriesByQueue = new Map<number, Delivery[]>();
   for (const { pick, deliveryId } of messages) {
     const deliveries = deliveriesByQueue.get(pick.queueId) ?? [];
@@ -45,8 +42,7 @@ export function queuesOf(
     }))
     .filter(({ deliveries, passedCount, waiting }) => {
       return deliveries.length > 0 || passedCount > 0 || waiting.length > 0;
-    })
-    .map((queue) => (maySayMoves ? queue : { ...queue, passedCount: 0 }));
+    });
 }
 
 /** @param accepted the verdicts of apply, in the order of the command */

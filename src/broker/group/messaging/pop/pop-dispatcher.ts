@@ -11,7 +11,6 @@
 import { assert } from '../../../../base/assert.ts';
 import type { QueueOffset, Term } from '../../../../base/units.ts';
 import type { Timer } from '../../../../io/clock.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { addresseeOf } from '../../../../protocol/message/addressee.ts';
 import type { GroupConfig, TopicConfig } from '../../../../store/state/derived-state.ts';
 import type { DeliveredMessage } from '../../../common/broker-api.ts';
@@ -288,7 +287,7 @@ export class PopDispatcher {
       const reader = readerOf(each.poll.request);
       const hasForeign = each.messages.some(({ message }) => isForeign(message, reader));
       if (hasForeign && !(await this.#expand(each))) break;
-      each.queues = queuesOf(each, replica.state.featureLevel >= LEVEL_OF.orderedDelivery);
+      each.queues = queuesOf(each);
       planned.push(each);
       if (hasForeign && clock.monotonicMs() >= lateAtMs) break;
     }
@@ -332,7 +331,6 @@ export class PopDispatcher {
     const messages: PlannedMessage[] = [];
     const units = plan.picks.map(({ unit }) => unit);
     const stored = await readMessages(this.#context.replica.log, units);
-    const hasRuns = this.#context.state.featureLevel >= LEVEL_OF.deliveryRuns;
     const ids: string[][] = [];
     for (const [at, pick] of plan.picks.entries()) {
       const message = stored[at] ?? null;
@@ -347,7 +345,7 @@ export class PopDispatcher {
       const deliveryId =
         idsByQueue[pick.queueId] ??
         this.#options.nextDeliveryId(term, poll.request.isClassic === true, crashCount);
-      if (hasRuns) idsByQueue[pick.queueId] = deliveryId;
+      idsByQueue[pick.queueId] = deliveryId;
       const isRetry = pick.again === null && addresseeOf(message) !== null;
       const counted = isRetry ? { ...pick, attempt: message.reconsumeTimes + 1 } : pick;
       messages.push({ pick: counted, message, deliveryId });
@@ -372,11 +370,8 @@ export class PopDispatcher {
   }
 
   #record({ poll, queues }: PlannedPoll, atMs: number): EncodedRecord {
-    const { replica } = this.#context;
     const { group, topic } = this.#options;
-    const { clientId, attemptId, autoRenew, relay = '' } = poll.request;
-    const level = replica.state.featureLevel;
-    const isRelayKept = autoRenew && level >= LEVEL_OF.relay && level < LEVEL_OF.vouchedRenewal;
+    const { clientId, attemptId, autoRenew } = poll.request;
     return commandRecord({
       kind: 'deliver',
       group,
@@ -387,7 +382,7 @@ export class PopDispatcher {
       atMs,
       invisibleUntilMs: atMs + invisibleMsOf(poll.request),
       queues,
-      relay: isRelayKept ? relay : '',
+      relay: '',
     });
   }
 

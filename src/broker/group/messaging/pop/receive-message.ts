@@ -6,7 +6,6 @@
 
 import { crc32 } from '../../../../base/crc32.ts';
 import type { Term } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { incarnationOf } from '../../../../raft/incarnation.ts';
 import type { TopicConfig } from '../../../../store/state/derived-state.ts';
 import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
@@ -259,14 +258,12 @@ export class ReceiveMessage {
 
   /** Ids are unique across all consumer groups and terms: one leader per term, one counter per leader. */
   #nextDeliveryId(term: Term, isClassic: boolean, crashCount: number): string {
-    const { appliedIndex, featureLevel } = this.#context.state;
+    const { appliedIndex } = this.#context.state;
     this.#deliveryCount++;
     const shift = this.#shiftIn(term);
     const number = withCrashCount((shift + this.#deliveryCount).toString(36), crashCount);
-    const count = `${term.toString(36)}.${number}`;
-    if (featureLevel < LEVEL_OF.markedDeliveries) return count + this.#issuerSuffix;
     const mark = isClassic ? deliveryMarkAt(shift + appliedIndex, incarnationOf(term)) : '';
-    return `${count}.${mark}${this.#issuerSuffix}`;
+    return `${term.toString(36)}.${number}.${mark}${this.#issuerSuffix}`;
   }
 
   /** A restored or recovered log uses the lost terms, indexes and offsets again. Its new cluster id keeps the ids apart. */

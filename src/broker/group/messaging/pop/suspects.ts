@@ -19,7 +19,6 @@
  */
 
 import { LruCache } from '../../../../base/lru-cache.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { GroupConfig, InFlight, RecordResult } from '../../../../store/state/derived-state.ts';
 import { pullEpochs } from '../../../../store/state/features/consumers/pull-epochs.ts';
 import { nextAttemptOf } from '../../../../store/state/tables/consumers/deliveries.ts';
@@ -151,8 +150,7 @@ export class Suspects {
     const { state } = this.#context;
     const { attempt, autoRenew, clientId, deliveryId, isSuspect = false } = expired;
     const cleared = { expired, attempt: nextAttemptOf(expired), crashCount: 0, doubts: [] };
-    const isAnswered = clientId === '' || isGivenBack(deliveryId);
-    if (isAnswered || state.featureLevel < LEVEL_OF.suspects) return cleared;
+    if (clientId === '' || isGivenBack(deliveryId)) return cleared;
 
     const crashCount = isSuspect ? Math.min(crashCountOf(deliveryId) + 1, TRIAL_CRASH_COUNT) : 1;
     const isOrphan = this.#isOrphan(expired);

@@ -1,7 +1,6 @@
 /** Makes the messages of a poll that was cancelled visible again. They lose no attempt. */
 
 import type { Term } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { successorOf } from '../../../common/receipt-handle.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
@@ -10,18 +9,16 @@ import type { DeliveryName } from '../../core/messages/in-flight.ts';
 
 /** @param given deliveries of one consumer group and topic */
 export function takeBack(context: GroupContext, term: Term, given: readonly DeliveryName[]): void {
-  const { proposer, state, time } = context;
+  const { proposer, time } = context;
   const [first] = given;
   if (first === undefined) return;
-  const change = {
-    invisibleUntilMs: time.nowMs(),
-    isSuspended: state.featureLevel >= LEVEL_OF.suspension,
-  };
+  const invisibleUntilMs = time.nowMs();
   const records = given.map((name) =>
     commandRecord({
       kind: 'changeInvisible',
       ...name,
-      ...change,
+      invisibleUntilMs,
+      isSuspended: true,
       newDeliveryId: successorOf(name.deliveryId),
     }),
   );

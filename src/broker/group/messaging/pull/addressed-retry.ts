@@ -3,7 +3,6 @@
  * consumers get the copy itself: it is stored in the consumed topic, for their consumer group alone.
  */
 import type { Term } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { addressedTo } from '../../../../protocol/message/addressee.ts';
 import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
@@ -36,7 +35,6 @@ export async function storeAddressed(
   { term, group, copy, topic, sender, note }: Retry,
 ): Promise<boolean> {
   const { gate, state } = context;
-  if (state.featureLevel < LEVEL_OF.purgeUndo) return false;
   if (isReservedKind(topic) || state.topic(topic) === null) return false;
   const properties = new Map(copy.properties).set(MESSAGE_PROPERTY.sender, sender);
   for (const name of DROPPED) properties.delete(name);

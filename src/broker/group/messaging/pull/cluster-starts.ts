@@ -6,7 +6,6 @@
  */
 
 import { InFlightMap } from '../../../../base/in-flight-map.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { OffsetGetRequest } from '../../../../protocol/requests/pull.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
 import { type AnswerTo, BrokerError } from '../../../common/broker-api.ts';
@@ -55,7 +54,7 @@ export class ClusterStarts {
 
   #isInDoubt({ broadcaster, group, queueId, topic }: OffsetGetRequest, owedFromMs: number | null) {
     const { brokerGroups, state } = this.#context;
-    if (group === TOOLS_GROUP || state.featureLevel < LEVEL_OF.readers) return false;
+    if (group === TOOLS_GROUP) return false;
     const hasBegun = broadcaster !== undefined && owedFromMs === null;
     if (hasBegun || owedFromMs === 0 || brokerGroups().groups.length < 2) return false;
     // Other broker groups may have the messages of a fixed queue.

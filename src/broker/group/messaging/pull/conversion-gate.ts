@@ -5,7 +5,6 @@
  * The mover names the home before it closes a group, and ends the conversion only when all known readers have finished.
  */
 import { LruCache } from '../../../../base/lru-cache.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { Holding } from '../../../../protocol/requests/moves.ts';
 import { isFixed, type TopicLayout } from '../../../../protocol/topic-layout.ts';
 import { brokerGroups } from '../../../../store/state/features/placement/broker-groups.ts';
@@ -59,7 +58,7 @@ export class ConversionGate {
     this.#conversions.set(topic, conversion);
     const name = `${group} ${clientId}`;
     if (conversion.released.has(name)) return false;
-    if (conversion.holdings?.every((holding) => hasFinished(reader, holding, state.featureLevel))) {
+    if (conversion.holdings?.every((holding) => hasFinished(reader, holding))) {
       conversion.released.add(name);
       return false;
     }
@@ -92,14 +91,13 @@ export class ConversionGate {
   }
 }
 
-function hasFinished({ clientId, group }: ReaderKey, holding: Holding, level: number): boolean {
+function hasFinished({ clientId, group }: ReaderKey, holding: Holding): boolean {
   const { broadcasters = [], broadcasting, consumers, isClosed, storedCount } = holding;
   if (!isClosed) return false;
   if (storedCount === 0) return true;
   if (clientId === '') return consumers.some((each) => each.group === group && each.lag === 0);
   const member = broadcasters.find((each) => each.group === group && each.clientId === clientId);
   if (broadcasting.includes(group)) return false;
-  // A broker group that records members and lacks this one has served it nothing yet.
-  if (member === undefined) return level < LEVEL_OF.readers;
-  return !member.isOwed && member.isBehind !== true;
+  // A broker group that lacks the member has served it nothing yet.
+  return member !== undefined && !member.isOwed && member.isBehind !== true;
 }

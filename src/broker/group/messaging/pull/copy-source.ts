@@ -9,7 +9,6 @@
 import { CorruptionError } from '../../../../base/errors.ts';
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   decodeMessageRecord,
   encodePlacedRecord,
@@ -37,7 +36,7 @@ export async function sourcesOfCopy(
 ): Promise<readonly string[]> {
   const { groupId, state } = context;
   const names = [groupId, ...otherBrokerGroups(context)];
-  if (names.length === 1 || state.featureLevel < LEVEL_OF.copySources) return [];
+  if (names.length === 1) return [];
   const sourcesAmong = async (asked: readonly string[]) => {
     const answers = await mapBounded(asked, GROUPS_AT_ONCE_MAX, (name) =>
       name === groupId ? takesCopy(context, group, copy) : askOther(context, name, group, copy),
@@ -63,7 +62,6 @@ async function askOther(
     return (await brokerGroups().ask(brokerGroup, request, UNREAD_RETRIES.sourceCallMs)).isSource;
   } catch (error) {
     if (!(error instanceof BrokerError) || error.code === 'diskFull') throw error;
-    if (error.code === 'unsupported') return false;
     throw new BrokerError(
       'busy',
       `Broker group ${brokerGroup} may have to store this failed message, and does not answer. If it is gone for good, see \`mq-raft cluster declare-lost\`.`,

@@ -9,7 +9,6 @@
 
 import { InFlightMap } from '../../../../base/in-flight-map.ts';
 import type { LocalOffset } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { FormerQueuesRequest } from '../../../../protocol/requests/pull.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { formerQueues } from '../../../../store/state/features/consumers/former-queues.ts';
@@ -143,7 +142,7 @@ export class FormerOwners {
   #isUnknown(queue: GroupQueue): boolean {
     const { state } = this.#context;
     if (state.pulling.isPulled(queue) || state.pulling.reset(queue) !== null) return false;
-    return queue.group !== TOOLS_GROUP && state.featureLevel >= LEVEL_OF.placement;
+    return queue.group !== TOOLS_GROUP;
   }
 
   #isInDoubt(queue: MemberQueue, at: LocalOffset, epoch: number): boolean {
@@ -159,9 +158,7 @@ export class FormerOwners {
     const { state } = this.#context;
     const { connection, member = connection, queueId, topic } = queue;
     if (member === undefined || !this.#isUnknown(queue) || isReservedKind(topic)) return false;
-    return (
-      state.featureLevel >= LEVEL_OF.pullFence && queueId < (state.topic(topic)?.queueCount ?? 0)
-    );
+    return queueId < (state.topic(topic)?.queueCount ?? 0);
   }
 
   /** Whether the consumer group's first position in this queue is past messages that it has not consumed. */

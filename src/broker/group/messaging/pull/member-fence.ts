@@ -1,7 +1,6 @@
 /** Collects the facts for the fence (common/pull-fence.ts) from the state. */
 import { assert } from '../../../../base/assert.ts';
 import type { LocalOffset } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
 import type { OffsetPutRequest, PullRequest } from '../../../common/broker-api.ts';
@@ -16,18 +15,15 @@ import { hasTrait } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
 import { firstReadableFrom, hasOffset, type LocalPull, resetOf } from './pull-scan.ts';
-import { RememberedArrivals } from './remembered-arrivals.ts';
 
 export type MemberQueue = GroupQueue &
   Pick<PullRequest, 'member' | 'connection' | 'broadcaster' | 'isResuming'>;
 
 export class MemberFence {
   readonly #context: GroupContext;
-  readonly #arrivals: RememberedArrivals;
 
   constructor(context: GroupContext) {
     this.#context = context;
-    this.#arrivals = new RememberedArrivals(context.clock);
   }
 
   judgePull(request: LocalPull, at: LocalOffset): Verdict {
@@ -35,13 +31,6 @@ export class MemberFence {
     const verdict = fenceVerdict('pull', at, facts);
     const isServed = verdict.kind === 'accept' || verdict.kind === 'enter';
     assert(!isServed || !skipsMessages(at, facts), 'a fenced pull skips nothing');
-    return verdict;
-  }
-
-  /** Like `judgePull`, for a pull whose entry is proposed at once. */
-  decidePull(request: LocalPull, at: LocalOffset): Verdict {
-    const verdict = this.judgePull(request, at);
-    if (verdict.kind === 'enter') this.noteEntry(request);
     return verdict;
   }
 
@@ -67,24 +56,17 @@ export class MemberFence {
   async noteSave(request: OffsetPutRequest): Promise<void> {
     const { state, subscribers } = this.#context;
     const { group, topic } = request;
-    if (state.featureLevel < LEVEL_OF.pullFence || !isFromMember(request)) return;
-    if (state.group(group) === null || savesOffsets(state, request)) return;
+    if (!isFromMember(request) || state.group(group) === null || savesOffsets(state, request))
+      return;
     await subscribers.noteReader({ group, topic, clientId: '', traits: TRAIT.savesOffsets });
-  }
-
-  noteEntry(queue: MemberQueue): void {
-    const { featureLevel, pulling } = this.#context.state;
-    if (featureLevel < LEVEL_OF.pullFence)
-      this.#arrivals.note(queue, nameOf(queue), pulling.reset(queue) !== null);
   }
 
   #factsOf(queue: MemberQueue, chain: FenceFacts['chain']): FenceFacts {
     const { state } = this.#context;
     const resetTo = resetOf(state, queue);
-    const isLogged = state.featureLevel >= LEVEL_OF.pullFence;
-    const standing = isLogged ? standingOf(state, queue) : this.#arrivals.standingOf(queue);
+    const standing = standingOf(state, queue);
     const groupOffset = standing === 'inside' ? null : groupOffsetOf(state, queue);
-    return { standing, resetTo, groupOffset, chain: isLogged ? chain : 'none' };
+    return { standing, resetTo, groupOffset, chain };
   }
 }
 

@@ -7,7 +7,6 @@
  */
 import { unreachable } from '../../../../base/assert.ts';
 import { type LocalOffset, QueueOffset } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
 import { queueResets } from '../../../../store/state/features/consumers/queue-resets.ts';
@@ -17,8 +16,7 @@ import { TOOLS_GROUP } from '../../../common/names.ts';
 import type { Verdict } from '../../../common/pull-fence.ts';
 import { checkClientId, hasTrait } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { accountTime, type Reason, reasonFields } from '../../core/leader/account-fields.ts';
-import { traceTime } from '../../core/leader/leader-time.ts';
+import { type Reason, reasonFields } from '../../core/leader/account-fields.ts';
 import type { Decision, Place } from '../../core/leader/position-lanes.ts';
 import { type GroupQueue, queueOf } from '../../core/messages/queues.ts';
 import { groupNotFound, topicNotFound } from '../../core/metadata/metadata.ts';
@@ -125,7 +123,7 @@ export function decide(sources: Sources, { group, topic }: Place, intent: Intent
       const { min } = state.queueRange(topic, queue.queueId);
       if (from !== undefined && Math.max(min, from) !== Math.max(min, nextOffset))
         return { commands: also };
-      const why = reason === undefined ? accountTime(sources) : reasonFields(sources, reason);
+      const why = reason === undefined ? { atMs: time.nowMs() } : reasonFields(sources, reason);
       const how = from === undefined && { isSkipping: true };
       return { commands: [...also, { kind: 'offsetSave', ...queue, queueOffset, ...how, ...why }] };
     }
@@ -146,7 +144,6 @@ export function decide(sources: Sources, { group, topic }: Place, intent: Intent
       const marks = queues
         .map(({ queueId }) => ({ group, topic, queueId }))
         .filter((each) => intent.isInDoubt && state.pulling.epoch(each).epoch === 0)
-        .filter(() => state.featureLevel >= LEVEL_OF.pullFence)
         .map((each) => ({ kind: 'epochEnter', ...each, epoch: 1, member: IN_DOUBT }) as const);
       return { commands: [...pendingReset(queue, queues), ...marks] };
     }
@@ -237,12 +234,7 @@ function leaveOut(
   const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
   if (consumerOffset !== from || nextOffset !== from) return NOTHING;
   if (state.pulling.isPulled(queue)) {
-    const saving = {
-      kind: 'offsetSave',
-      ...queue,
-      queueOffset: at,
-      ...accountTime(sources),
-    } as const;
+    const saving = { kind: 'offsetSave', ...queue, queueOffset: at, atMs: time.nowMs() } as const;
     // A member restarts at the group's offset, and would be sent back to the reset again and again.
     const resets = resetOf(state, queue) === from ? [{ queueId, queueOffset: at }] : [];
     return { commands: [saving, ...pendingReset(queue, resets)] };
@@ -289,9 +281,9 @@ function save(sources: Sources, queue: GroupQueue, intent: Intent & { kind: 'sav
     );
   const { min, next } = state.queueRange(topic, queueId);
   const queueOffset = QueueOffset(Math.max(min, Math.min(at, next)));
-  const when = traceTime(state, time);
+  const atMs = time.nowMs();
   const why = reason && reasonFields(sources, reason);
-  const saving = { kind: 'offsetSave', ...queue, queueOffset, ...why, ...when } as const;
+  const saving = { kind: 'offsetSave', ...queue, queueOffset, ...why, atMs } as const;
   // In a queue that is not pulled, pop consumers may have deliveries past the offset on their way into the log.
   const isForward = isPulled
     ? at >= state.progress(group, topic, queueId).consumerOffset
@@ -304,31 +296,25 @@ function save(sources: Sources, queue: GroupQueue, intent: Intent & { kind: 'sav
   const passed = [...progress.deliveries].filter((delivery) => delivery.queueOffset < queueOffset);
   const deliveries = passed.map((delivery) => ({ ...delivery, queueId }));
   const commands: Command[] = [];
-  if (passed.length > 0) commands.push({ kind: 'acknowledge', group, topic, deliveries, ...when });
+  if (passed.length > 0) commands.push({ kind: 'acknowledge', group, topic, deliveries, atMs });
   // Saves even an unchanged offset: only a save ends the wait of ordered messages that were never delivered.
   if (queueOffset >= progress.nextOffset) commands.push(saving);
   return { commands, overlaps };
 }
 
 function reset(sources: Sources, { group, topic }: Place, plan: ResetPlan): Outcome {
-  const { state, time } = sources;
+  const { state } = sources;
   const { resets, ends, also, actor, pulledElsewhere = [] } = plan;
-  const when = { ...traceTime(state, time), ...reasonFields(sources, { cause: 'reset', actor }) };
+  const why = reasonFields(sources, { cause: 'reset', actor });
   const saves = resets.flatMap(({ queueId, from, to }): readonly Command[] => {
-    const save = { kind: 'offsetSave', group, topic, queueId, ...when } as const;
+    const save = { kind: 'offsetSave', group, topic, queueId, queueOffset: to, ...why } as const;
     const { consumerOffset } = state.progress(group, topic, queueId);
     // A save forgets the deliveries at or above its offset, also those that are still on their way into the log.
-    if (ends.has(queueId) && consumerOffset < to) {
-      // Two saves would count the finished messages in between as skipped.
-      if (state.featureLevel >= LEVEL_OF.account)
-        return [{ ...save, queueOffset: to, isSkipping: true }];
-      return [consumerOffset, to].map((queueOffset) => ({ ...save, queueOffset }));
-    }
+    if (ends.has(queueId) && consumerOffset < to) return [{ ...save, isSkipping: true }];
     // A save at the same offset would skip the ordered messages that wait before it.
     if (from === to && state.inFlightOf(group, topic, queueId).order.waitingCount > 0) return [];
     // Otherwise even an unchanged offset is saved. That raises the epoch, and undoes a delivery on its way into the log.
-    const isIdle = from === to && also.length === 0 && state.featureLevel < LEVEL_OF.pullFence;
-    return isIdle ? [] : [{ ...save, queueOffset: to }];
+    return [save];
   });
   const pulled = new Set([...state.pulling.queues(group, topic), ...pulledElsewhere]);
   // An earlier reset stays pending when pop consumers take the queue over, and must not outlive this one.

@@ -210,7 +210,7 @@ export class PullMessages {
     const { fence, newcomers } = this.#places;
     // The leader may have forgotten the member while its pull waited.
     newcomers.meet(request);
-    const judge = () => fence.decidePull(request, from);
+    const judge = () => fence.judgePull(request, from);
     const intent = { kind: 'pull', queueId, at: from, member: nameOf(request), judge } as const;
     let outcome = decide(this.#context, request, intent);
     if (outcome.isPastEnd !== true && outcome.verdict?.kind !== 'askChain')

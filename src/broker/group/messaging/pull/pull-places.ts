@@ -1,7 +1,6 @@
 /** Decides which pulls a follower may serve, and when a consumer is sent to one (ADR-22). */
 
 import type { LocalOffset, NodeId } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { servingPeersOf } from '../../../../replica/replica-status.ts';
 import type { AnswerTo, PullRequest } from '../../../common/broker-api.ts';
 import { FOLLOWER_READS } from '../../../common/limits/pull.ts';
@@ -124,8 +123,7 @@ export class PullPlaces {
    */
   forBacklog(): NextPullAt {
     const { followerReads, replica, state } = this.#context;
-    if (state.featureLevel < LEVEL_OF.followerReads || state.admin.drained.length > 0)
-      return undefined;
+    if (state.admin.drained.length > 0) return undefined;
     const peers = servingPeersOf(replica.status());
     const areCurrent = peers.every(
       ({ isActive, isDiskStalled, isBuilding, lagBytes }) =>

@@ -1,6 +1,5 @@
 /** The services for pull consumers, which divide their queues among themselves as in RocketMQ 4. */
 
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type {
   FormerQueuesRequest,
   OffsetGetRequest,
@@ -242,7 +241,6 @@ export class Pulling {
     const { metadata, proposer, state, subscribers } = this.#context;
     const { broadcaster: clientId, fileOffset: offset, group, queueId, topic } = request;
     if (clientId === undefined || offset === undefined || group === TOOLS_GROUP) return;
-    if (state.featureLevel < LEVEL_OF.staleFiles) return;
     const key = { group, topic, clientId, queueId };
     if (state.rows(staleFiles).get(key)?.offset === offset) return;
     checkClientId(clientId);

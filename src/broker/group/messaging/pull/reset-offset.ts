@@ -17,15 +17,9 @@ import { firstStoredFrom } from '../../core/messages/queues.ts';
 import { groupNotFound, topicNotFound } from '../../core/metadata/metadata.ts';
 import { type ResetPlan, writePosition } from './position-commands.ts';
 import type { PullTurns } from './pull-turns.ts';
-import type { SendBack } from './send-back.ts';
 import { type Skip, skipRetries } from './skipped-retries.ts';
 
 type Plan = Skip & ResetPlan;
-
-export interface ResetServices {
-  readonly turns: PullTurns;
-  readonly sendingBack: SendBack;
-}
 
 /**
  * The offsets of all queues move at once, or none.
@@ -33,7 +27,7 @@ export interface ResetServices {
  */
 export async function resetOffset(
   context: GroupContext,
-  services: ResetServices,
+  turns: PullTurns,
   request: ResetOffsetRequest,
   signal: AbortSignal,
 ): Promise<readonly QueueReset[]> {
@@ -44,7 +38,7 @@ export async function resetOffset(
   };
   const resets = request.dryRun
     ? planNow().resets
-    : await applyReset(context, services, request, planNow);
+    : await applyReset(context, turns, request, planNow);
   return resets.map(({ queueId, from, to }) => {
     const queue = context.state.shownQueue(request.topic, queueId);
     return { queueId, from: queue.shown(from), to: queue.shown(to) };
@@ -54,7 +48,7 @@ export async function resetOffset(
 /** Waits for an earlier reset, which might otherwise skip the retries of messages that this one brings back. */
 export function applyReset(
   context: GroupContext,
-  { turns, sendingBack }: ResetServices,
+  turns: PullTurns,
   { group, topic }: Pick<Plan, 'group' | 'topic'>,
   planNow: () => Plan,
 ): Promise<readonly QueueReset[]> {
@@ -64,7 +58,6 @@ export function applyReset(
     if (context.state.topic(retryTopicOf(group)) !== null) await skipRetries(context, turns, plan);
     const planAgain = (): Plan => {
       plan = planNow();
-      sendingBack.noteReset(group);
       return plan;
     };
     const intent = { kind: 'reset', plan: planAgain } as const;

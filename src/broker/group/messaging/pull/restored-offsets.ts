@@ -6,7 +6,6 @@
  */
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import type { Term } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
 import { pulledQueues } from '../../../../store/state/features/consumers/pulled-queues.ts';
 import {
@@ -52,8 +51,7 @@ export async function rewindPulledQueues(
   topics: 'spread' | 'all',
 ): Promise<void> {
   const { state } = context;
-  const hasEpochs = state.featureLevel >= LEVEL_OF.pullFence;
-  if (hasEpochs && state.rows(restorePoints).get(KEY_OF_LOG) !== null) return;
+  if (state.rows(restorePoints).get(KEY_OF_LOG) !== null) return;
   const rows = [...state.rows(pulledQueues).rows()];
   const pairs = [...new Map(rows.map((row) => [`${row.topicNumber} ${row.group}`, row])).values()];
   await mapBounded(pairs, PULL_LIMITS.rewindsAtOnce, async ({ group, topicNumber }) => {

@@ -6,15 +6,13 @@
  * a waiting retry or a recent dead letter. When in doubt, a second copy is stored.
  */
 
-import { LruCache } from '../../../../base/lru-cache.ts';
 import { mapBounded } from '../../../../base/map-bounded.ts';
-import { type LogIndex, PhysicalOffset } from '../../../../base/units.ts';
+import { PhysicalOffset } from '../../../../base/units.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { parseDeath } from '../../../../protocol/dead-letter-origin.ts';
 import { delayMsOfLevel } from '../../../../protocol/delay-levels.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { retryDelayMs } from '../../../../protocol/group-policy.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { failureCountOf } from '../../../../protocol/message/addressee.ts';
 import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
 import {
@@ -57,16 +55,9 @@ const RECONSUME_TIMES_MAX = 2 ** 30;
 
 export class SendBack {
   readonly #context: GroupContext;
-  /** For each group, the applied index at its last reset. Read only below the level of `letterRuns`. */
-  readonly #resets = new LruCache<string, LogIndex>(SEND_BACK.resetsMax);
 
   constructor(context: GroupContext) {
     this.#context = context;
-  }
-
-  /** After a reset, a failure makes a new dead letter even if the message has one already. */
-  noteReset(group: string): void {
-    this.#resets.set(group, this.#context.replica.state.appliedIndex);
   }
 
   /** @returns whether the message is a dead letter now */
@@ -119,9 +110,8 @@ export class SendBack {
 
   /** The catalogue's group never retires. A client that has named a record here sends its own copy after a refusal. */
   #passOn(request: SendBackRequest): Promise<boolean> {
-    const { catalogue, groupId, state } = this.#context;
-    const canPass = request.copy !== null && state.featureLevel >= LEVEL_OF.copySources;
-    if (!canPass || catalogue.home === null || catalogue.isHere)
+    const { catalogue, groupId } = this.#context;
+    if (request.copy === null || catalogue.home === null || catalogue.isHere)
       throw new BrokerError('busy', `Broker group ${groupId} is leaving. Send it to another one.`);
     return this.#storeIn(catalogue.home, request);
   }
@@ -141,7 +131,6 @@ export class SendBack {
   /** A note for the account, because the member's offset shows only that it has passed the message. */
   #noteOf(group: string, message: StoredMessage, isDead: boolean) {
     const { state, time } = this.#context;
-    if (state.featureLevel < LEVEL_OF.account) return [];
     const topic = consumedTopicOf(group, message);
     if (state.topic(topic) === null) return [];
     return [commandRecord({ kind: 'sentBack', group, topic, isDead, atMs: time.nowMs() })];
@@ -242,7 +231,6 @@ export class SendBack {
   /** The first entry whose dead letters are newer than the group's last reset. */
   #runIndexOf(group: string): number {
     const { state } = this.#context;
-    if (state.featureLevel < LEVEL_OF.letterRuns) return (this.#resets.get(group) ?? 0) + 1;
     return state.rows(letterRuns).get({ group })?.firstIndex ?? Number.POSITIVE_INFINITY;
   }
 

@@ -62,7 +62,6 @@ export async function putAtSpans(
     await subscribers.share(group, topic);
     // No pull will come to this offset, so the save ends the reset. The member still has to enter by a pull.
     if (hadReset) {
-      places.fence.noteEntry({ group, topic, queueId });
       const isStillWanted = () => step.isStillWanted() && resetOf(state, request) === queueOffset;
       await writePosition(context, request, { kind: 'enter', queueId, isStillWanted });
     }

@@ -11,7 +11,6 @@ import { LruCache } from '../../../../base/lru-cache.ts';
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { PeriodicTask } from '../../../../io/periodic-task.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { isExpected } from '../../../common/leadership-lost.ts';
 import { PULL_LIMITS } from '../../../common/limits/pull.ts';
@@ -123,9 +122,8 @@ export class UnreadRetries implements LeaderTask {
 
   /** The result has null for each broker group that did not answer. */
   async #askOthers(group: string): Promise<readonly (Readers | null)[]> {
-    const { brokerGroups, state } = this.#context;
+    const { brokerGroups } = this.#context;
     return mapBounded(otherBrokerGroups(this.#context), GROUPS_AT_ONCE_MAX, async (name) => {
-      if (state.featureLevel < LEVEL_OF.retryHandOver) return null;
       try {
         return await brokerGroups().ask(name, { kind: 'retryReaders', group }, LIMITS.callMs);
       } catch (error) {

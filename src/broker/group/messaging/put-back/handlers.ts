@@ -213,7 +213,7 @@ async function askOthers(context: GroupContext, request: PutBackRequest): Promis
       return (await context.brokerGroups().ask(name, question, LIMITS.questionMs)).known;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      const hasNone = error.code === 'unsupported' || error.code === 'topicNotFound';
+      const hasNone = error.code === 'topicNotFound';
       if (hasNone || spans.every(({ brokerGroup }) => brokerGroup !== name)) return [];
       throw error;
     }

@@ -6,7 +6,6 @@
 
 import type { Term } from '../../../../base/units.ts';
 import { parseDeath } from '../../../../protocol/dead-letter-origin.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { queueOfGroup } from '../../../../protocol/message/message-group.ts';
 import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
@@ -220,8 +219,7 @@ export function needsOrderHome(
   state: DerivedState,
   { messageGroup, topic }: OutgoingMessage,
 ): boolean {
-  const canPass = state.featureLevel >= LEVEL_OF.passedResends;
-  return canPass && messageGroup !== undefined && !isFixed(state.layout(topic));
+  return messageGroup !== undefined && !isFixed(state.layout(topic));
 }
 
 function mayHaveOtherOrderHome(error: unknown): boolean {

@@ -1,6 +1,5 @@
 /** Stores the copy of a dead letter or retry where its topic's consumers find it, and marks the source as settled. */
 import type { Term } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   encodeMessageRecord,
   type StoredMessage,
@@ -35,9 +34,8 @@ export async function storeCopy(
   { term, message, into, note }: MarkedCopy,
 ): Promise<void> {
   const { counters, groupId, proposer, state } = context;
-  const mayPass = state.featureLevel >= LEVEL_OF.putBack;
   const storing = await new StoringGroups(context).of(message, false);
-  if (storing !== groupId && (mayPass || state.listedGroup(groupId)?.heir)) {
+  if (storing !== groupId) {
     const how = { mayBeStored: false, passedBy: [], isDryRun: false };
     const records = [encodeMessageRecord(message)];
     await passOn(context, storing, { kind: 'putBack', ...into, ...how, records });

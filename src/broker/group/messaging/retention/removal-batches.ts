@@ -1,5 +1,3 @@
-/** Divides the removal of old messages among entries, each of which changes a bounded number of queues. */
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Cut } from '../../core/leader/stepwise-removal.ts';
 
@@ -25,7 +23,7 @@ export class RemovalBatches {
   }
 
   /**
-   * Adds the queues of the topic that have messages. Below feature level 3 a topic cannot be divided.
+   * Adds the queues of the topic that have messages.
    * @returns the batches that are full now
    */
   add({ topic, beforeOffset }: Cut): readonly (readonly Cut[])[] {
@@ -41,8 +39,7 @@ export class RemovalBatches {
       if (min < next) this.#queueCount += weight;
       const isFull = this.#queueCount >= this.#queueCountMax;
       const isLast = toQueueId === queueCount;
-      const isEnd = isLast || (isFull && state.featureLevel >= LEVEL_OF.partialPurge);
-      if (!isEnd || this.#queueCount === countBefore) continue;
+      if (!(isLast || isFull) || this.#queueCount === countBefore) continue;
       const cut = { topic, beforeOffset };
       this.#cuts.push(isLast && fromQueueId === 0 ? cut : { ...cut, fromQueueId, toQueueId });
       if (!isFull) break;

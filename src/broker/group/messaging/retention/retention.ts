@@ -13,7 +13,6 @@ import { assert } from '../../../../base/assert.ts';
 import { LogIndex, PhysicalOffset, type Term } from '../../../../base/units.ts';
 import { PeriodicTask } from '../../../../io/periodic-task.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { Change } from '../../../../store/state/derived-state.ts';
 import type { GroupContext, LeaderTask } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
@@ -176,7 +175,6 @@ export class Retention implements LeaderTask {
    */
   async *#cutsBefore(beforeOffset: PhysicalOffset, pace: Pace): AsyncGenerator<readonly Cut[]> {
     const { state } = this.#context;
-    if (state.featureLevel < LEVEL_OF.purge) return;
     const batches = new RemovalBatches(state, pace.queuesPerEntryMax);
     for (const { topic } of state.topics()) {
       yield* batches.add({ topic, beforeOffset });

@@ -163,14 +163,14 @@ export class TopicPurger {
       phase: 'done',
       planHash: '',
       configIndex: replica.status().membership.index,
-      ...detailsOf(removed, state.featureLevel),
+      ...detailsOf(removed),
     };
     return commandRecord({ kind: 'admin', line, deed: { kind: 'note' } });
   }
 
   async #cut(term: Term, cuts: readonly Cut[], reason: Reason, notes: readonly Note[] = []) {
-    const { proposer, time, wakeTopic } = this.#context;
-    const why = { atMs: time.nowMs(), ...reasonFields(this.#context, reason) };
+    const { proposer, wakeTopic } = this.#context;
+    const why = reasonFields(this.#context, reason);
     const records = cuts.map((cut) => commandRecord({ kind: 'topicPurge', ...cut, ...why }));
     const results = await proposer.propose(term, [...records, ...notes]);
     for (const { topic } of cuts) wakeTopic(topic);

@@ -17,6 +17,7 @@ import {
   isHeld,
   messageIdOf,
   type StoredMessage,
+  withHoldId,
 } from '../../../../protocol/message/message-record.ts';
 import { onceKeyOf } from '../../../../protocol/message/once-key.ts';
 import type { TopicConfig } from '../../../../store/state/derived-state.ts';
@@ -30,7 +31,6 @@ import { keyOfHoldId } from '../../../../store/state/tables/messages/index-terms
 import type { BrokerError, Decision, TransactionEndRequest } from '../../../common/broker-api.ts';
 import { HOLDS } from '../../../common/limits/produce.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { accountTime } from '../../core/leader/account-fields.ts';
 import { holdKey } from '../../core/leader/message-locks.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
 import {
@@ -39,7 +39,7 @@ import {
   isNamedBy,
   mayBeNamedBy,
 } from '../../core/messages/hold-handle.ts';
-import { queueOfHeld, releasedRecordOf } from '../../core/messages/hold-records.ts';
+import { queueOfHeld } from '../../core/messages/hold-records.ts';
 import { findMessageAt, readMessageAt } from '../../core/messages/message-reader.ts';
 import { nearQueueOf } from '../../core/messages/queue-choice.ts';
 import { shownPhysicalOf } from '../../core/messages/shown-message.ts';
@@ -157,7 +157,7 @@ export class EndTransaction {
       term,
       sizeBytes,
       commands: [commandRecord(end)],
-      messages: [releasedRecordOf(this.#context.state, record, holdId)],
+      messages: [withHoldId(record, holdId)],
     });
     const [result] = others;
     assert(result?.kind === 'holdsEnded', 'the end of a hold has its own result');
@@ -170,7 +170,7 @@ export class EndTransaction {
     const knownUntilMs = this.#context.time.nowMs() + HOLDS.outcomeKnownMs;
     const outcome = OUTCOMES[decision];
     // A commit has the time of its message.
-    const when = decision === 'rollback' && accountTime(this.#context);
+    const when = decision === 'rollback' && { atMs: this.#context.time.nowMs() };
     return { kind: 'holdEnd', topic, holds: [{ holdId }], outcome, knownUntilMs, ...when } as const;
   }
 }

@@ -49,7 +49,7 @@ export class MoveLog {
     const line = {
       ...words,
       planHash,
-      ...detailsOf(details, replica.state.featureLevel),
+      ...detailsOf(details),
       configIndex,
       atMs: time.nowMs(),
     };

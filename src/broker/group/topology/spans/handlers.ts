@@ -6,14 +6,15 @@ import type { GroupContext } from '../../core/context.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
 import { rejoinWaitOf } from '../../core/leader/rejoin-wait.ts';
 import { fenced, idsOf } from '../../core/metadata/item-ids.ts';
-import { type ResetServices, resetOffset } from '../../messaging/pull/reset-offset.ts';
+import type { PullTurns } from '../../messaging/pull/pull-turns.ts';
+import { resetOffset } from '../../messaging/pull/reset-offset.ts';
 import { resetFixed, resetSpans } from './fixed-reset.ts';
 import { spanStatesOf } from './span-states.ts';
 import { recordSubscriptions } from './subscriptions.ts';
 
 export function spanHandlers(
   context: GroupContext,
-  services: ResetServices,
+  turns: PullTurns,
 ): Handlers<'resetOffset' | 'spanStates' | 'spanReset' | 'subscriptionsTell'> {
   const { state } = context;
   return {
@@ -21,7 +22,7 @@ export function spanHandlers(
       const [own, layout] = [fenced(context, request), state.layout(request.topic)];
       const ids = request.dryRun && { ids: idsOf(context, request) };
       if (isFixed(layout)) return { ...(await resetFixed(own, layout, request, signal)), ...ids };
-      const queues = await resetOffset(own, services, request, signal);
+      const queues = await resetOffset(own, turns, request, signal);
       return { kind: 'offsetReset', queues, ...ids };
     }),
     spanStates: read((request) => {
@@ -33,7 +34,7 @@ export function spanHandlers(
       return { kind: 'spanStates', spans, ...ids };
     }),
     spanReset: read(async (request, { signal }) => {
-      await resetSpans(fenced(context, request), services, request, signal);
+      await resetSpans(fenced(context, request), turns, request, signal);
       return { kind: 'spansReset' };
     }),
     subscriptionsTell: read(async (request) => ({

@@ -59,8 +59,8 @@ export function addresseeOf({ dueMs, rounds, outcome }: Hold): Addressee {
   return { queueId: dueMs, epoch: rounds, brokerGroup: outcome.slice(TO.length) };
 }
 
-export function passedOnBy(clusterId: string, featureLevel: number): string {
-  return featureLevel < LEVEL_OF.passedStreams ? PASSED_ON : PASSED_BY + clusterId;
+export function passedOnBy(clusterId: string): string {
+  return PASSED_BY + clusterId;
 }
 
 export function isPassedOn(outcome: string | null | undefined): boolean {

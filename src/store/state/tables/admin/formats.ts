@@ -75,12 +75,6 @@ export type AuditLine = AdminCommand['line'];
 export type AdminOperation = AdminCommand['deed'];
 
 /** The fields of a line for its details. */
-export function detailsOf(
-  said: Worded | undefined,
-  featureLevel: number,
-): Pick<AuditLine, 'details' | 'reason'> {
-  return {
-    details: said?.message ?? '',
-    ...(featureLevel >= LEVEL_OF.eventReasons && withReason(said, 'reason')),
-  };
+export function detailsOf(said: Worded | undefined): Pick<AuditLine, 'details' | 'reason'> {
+  return { details: said?.message ?? '', ...withReason(said, 'reason') };
 }
