@@ -11,6 +11,7 @@ import type { SampleEntry } from './sample-entry.ts';
 import { LEVEL_3_ENTRIES } from './sample-level-3.ts';
 import { LEVEL_4_ENTRIES } from './sample-level-4.ts';
 import { LEVEL_5_ENTRIES } from './sample-level-5.ts';
+import { LEVEL_6_ENTRIES } from './sample-level-6.ts';
 import { LEVEL_2_ENTRIES, SMALL_WINDOW } from './sample-log.ts';
 import * as requests from './sample-requests.ts';
 
@@ -63,6 +64,7 @@ const SAMPLES: Readonly<Record<string, Samples>> = {
   '3fbae404': laterSamples('3fbae404', LEVEL_3_ENTRIES),
   '9f8d17bb': laterSamples('9f8d17bb', LEVEL_4_ENTRIES),
   '23f37f7b': laterSamples('23f37f7b', LEVEL_5_ENTRIES),
+  '677c6ccc': laterSamples('677c6ccc', LEVEL_6_ENTRIES),
 };
 
 function laterSamples(commit: string, entries: readonly SampleEntry[]): Samples {

@@ -1,10 +1,10 @@
 /**
  * Makes the fixtures of a release with the program of that release. They are never made anew: what that program
- * wrote is what every later one must read. This script fits the modules of 23f37f7b; its version in each release made
+ * wrote is what every later one must read. This script fits the modules of 677c6ccc; its version in each release made
  * the fixtures of the release before.
  *
  *   npm run test:prepare
- *   node test/compat/make-fixtures.mjs node_modules/.cache/mq-raft/23f37f7b/dist 23f37f7b [PART...]
+ *   node test/compat/make-fixtures.mjs node_modules/.cache/mq-raft/677c6ccc/dist 677c6ccc [PART...]
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -33,6 +33,7 @@ const NEUTRAL_HOST = [
 
 const CLUSTER_FILE = `cluster: payments
 data-dir: /srv/mq-raft
+key-generation: 2
 machines:
   e1: { region: east, zone: east-1 }
   e2: { region: east, zone: east-2 }
@@ -41,10 +42,12 @@ machines:
 name-servers: [e1, "e2:9877", "fd00::6"]
 broker-groups:
   broker-a:
+    count: 2
+    shared-name: mq.example.com
     voters: { a1: e1, a2: e2, a3: e3 }
     standbys: { a4: "fd00::6" }
-  west@broker-b:
-    voters: { b1: "e1:11912", b2: "e2:11912", b3: "e3:11912" }
+  west@more-a:
+    voters: { m1: "e1:11912", m2: "e2:11912", m3: "e3:11912" }
     sites: { leader-zones: [east-2], standby-lag-max: 50 }
 sites: { survives: zone, leader-zones: [east-1, east-2], commit-in-two: zone, standby-lag-max: 1000 }
 settings:
@@ -54,6 +57,9 @@ settings:
   time-zone: Europe/Paris
   archive: s3://books/payments
   delay-levels: 1s 5m 2h
+  oidc-issuer: https://sso.example.com/realms/staff
+  oidc-users: mq-admins=admin
+  once-ignored-properties: requestId,x-app-*
 archiver: e3
 topics:
   payments: { once: 7d }

@@ -17,4 +17,5 @@ export const RELEASES: readonly Release[] = [
   { version: '0.3.0', commit: '3fbae404', level: 3 },
   { version: '0.4.0', commit: '9f8d17bb', level: 4 },
   { version: '0.5.0', commit: '23f37f7b', level: 5 },
+  { version: '0.6.0', commit: '677c6ccc', level: 6 },
 ];
