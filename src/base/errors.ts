@@ -23,7 +23,7 @@ export const EXIT_CODE = {
   joinRefused: 83,
   /** The disk failed three times within an hour. Starts are refused until an operator clears the record (H2). */
   diskDistrusted: 81,
-  /** A newer version wrote the log or the state. Nothing is damaged, and that version can still use them. */
+  /** A newer version wrote the log or the state, or a member's version is too old for this one. Nothing is damaged. */
   programTooOld: 84,
   /** The node's broker group has failed over to another site. The directory may hold data that the other site lacks. */
   superseded: 85,

@@ -5,6 +5,7 @@
  * Invariants:
  * - Nothing is proposed before a no-op of the current term is applied here: only then are the counters of derived
  *   state exact, from which the broker assigns queue offsets.
+ * - Nothing is served below SERVED_LEVEL_MIN: there is no leadership until then.
  * - Every request is answered once, at the latest when the replica closes.
  *
  * Sources: hazards H11, H26, H29.
@@ -14,6 +15,7 @@ import { CorruptionError, FatalError } from '../base/errors.ts';
 import type { TaskProgress } from '../base/task-progress.ts';
 import type { LogIndex, NodeId, Term } from '../base/units.ts';
 import type { Timer } from '../io/clock.ts';
+import { SERVED_LEVEL_MIN } from '../protocol/level-of.ts';
 import type { Force } from '../raft/effects.ts';
 import { payloadSizeBytesMax } from '../raft/entry.ts';
 import type { LoggedMembership, MembershipStep } from '../raft/membership.ts';
@@ -78,6 +80,7 @@ export class ReplicaDriver implements RunningReplica {
   readonly #backups: BackupSource | null;
   readonly #tasks: ReplicaTasks;
   #halted = false;
+  #awaitedMigration: boolean;
   #closing: Promise<void> | null = null;
   #refusedCount = 0;
   /** The index of the last membership whose removed nodes were dismissed. */
@@ -90,6 +93,7 @@ export class ReplicaDriver implements RunningReplica {
     this.state = state;
     this.#options = options;
     this.#core = core;
+    this.#awaitedMigration = this.awaitsMigration();
     const sizeBytesMax = payloadSizeBytesMax(log.identity.segmentSizeBytes);
     this.#proposals = new Proposals(sizeBytesMax, () => state.featureLevel);
     this.#reads = new ReadBarriers({
@@ -102,12 +106,14 @@ export class ReplicaDriver implements RunningReplica {
       replica: options,
       core,
       proposals: this.#proposals,
-      mayServe: () => this.#gate.leadership !== null,
+      mayServe: () => this.#gate.exactTerm !== null,
       events: {
         onRole: ({ role, term }) => this.#onRole(role === 'leader', term),
         onMembership: (current) => this.#onMembership(current),
         onEntryApplied: (entry, results) => this.#onEntryApplied(entry, results),
         onApplied: () => {
+          // A snapshot brings its level without an entry.
+          this.#checkLevel();
           this.#reads.onApplied();
           this.#raftLoop.snapshots?.check();
         },
@@ -214,6 +220,10 @@ export class ReplicaDriver implements RunningReplica {
     return this.#halted ? null : this.#gate.leadership;
   }
 
+  awaitsMigration(): boolean {
+    return this.state.featureLevel < (this.#options.servedLevelMin ?? SERVED_LEVEL_MIN);
+  }
+
   term(): Term {
     return this.#core.term;
   }
@@ -228,7 +238,7 @@ export class ReplicaDriver implements RunningReplica {
   }
 
   propose(proposal: RecordsProposal, onQueued?: () => void): Promise<ProposeOutcome> {
-    if (this.leadership() === null) {
+    if (this.#halted || this.#gate.exactTerm === null) {
       this.#refusedCount++;
       return Promise.resolve({ kind: 'rejected', why: 'notLeader' });
     }
@@ -397,7 +407,7 @@ export class ReplicaDriver implements RunningReplica {
   }
 
   #onRole(isLeader: boolean, term: Term): void {
-    if (this.#gate.leadership !== null && !(isLeader && term === this.#gate.leadership.term)) {
+    if (this.#gate.exactTerm !== null && !(isLeader && term === this.#gate.exactTerm)) {
       this.#gate.lose();
       this.#proposals.rejectQueued();
       this.#giveUpLater();
@@ -429,6 +439,15 @@ export class ReplicaDriver implements RunningReplica {
     for (const listener of this.#appliedListeners) listener(entry, results);
     this.#proposals.onApplied(entry, results);
     if (entry.type === 'noop') this.#gate.onNoopApplied(entry.term);
+    this.#checkLevel();
+  }
+
+  #checkLevel(): void {
+    const awaitsMigration = this.awaitsMigration();
+    if (!awaitsMigration) this.#gate.open();
+    if (awaitsMigration === this.#awaitedMigration) return;
+    this.#awaitedMigration = awaitsMigration;
+    this.#tellRole();
   }
 
   #setTimer(delayMs: number, onFire: () => void): void {

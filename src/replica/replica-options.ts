@@ -61,6 +61,8 @@ export interface ReplicaOptions {
   readonly tickMs?: number;
   /** Only the simulator sets this. */
   readonly recentSizeBytes?: number;
+  /** Default: SERVED_LEVEL_MIN. Only tests of a bare replica set this, since nobody raises their level. */
+  readonly servedLevelMin?: number;
   readonly timing?: Partial<RaftTiming>;
   /** Called at most once. The replica has halted; the owner ends the process. */
   readonly onFatal: (error: Error) => void;

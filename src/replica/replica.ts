@@ -173,7 +173,7 @@ export interface LogExtent {
   readonly removableBefore: LogIndex;
 }
 
-/** Leadership that may serve: a no-op of this term is committed and applied here. */
+/** Leadership that may serve: a no-op of this term is committed and applied here, and no migration is due. */
 export interface Leadership {
   readonly term: Term;
 }
@@ -185,6 +185,11 @@ export interface Replica {
 
   /** null unless this node leads and may serve. */
   leadership(): Leadership | null;
+  /**
+   * The applied state is below SERVED_LEVEL_MIN: the group is new or was upgraded, or this node replays an old log.
+   * The node then only replicates, votes and reports its health.
+   */
+  awaitsMigration(): boolean;
   term(): Term;
   /** The leader as far as this node knows, which may be the node itself. */
   leader(): NodeId | null;
@@ -192,7 +197,8 @@ export interface Replica {
 
   /**
    * Resolves when the outcome is known; never rejects. In one leadership, proposals are placed in the order of the
-   * calls. Bounded: refuses with `busy` before anything is appended.
+   * calls. Bounded: refuses with `busy` before anything is appended. A leader that awaits its migration can
+   * propose too, to raise the level.
    *
    * @param onQueued runs before `propose` returns, unless the proposal is refused. From then on it precedes all later
    *   proposals in the log; if it is lost with the leadership, so are they.
@@ -220,7 +226,7 @@ export interface Replica {
 
   /** Runs in the turn in which leadership is gained (after the no-op is applied) or lost. */
   onLeadership(listener: (leadership: Leadership | null) => void): void;
-  /** Runs at every change of role, term or leader. */
+  /** Runs at every change of role, term or leader, and of `awaitsMigration`. */
   onRoleChange(listener: (status: ReplicaStatus) => void): void;
   /** Runs after each applied entry, in log order, before proposers are notified. */
   onApplied(listener: (entry: CommittedEntry, results: readonly RecordResult[]) => void): void;

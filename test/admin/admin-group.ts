@@ -30,6 +30,7 @@ import {
 import type { Check } from '../../src/protocol/admin/admin-plan.ts';
 import type { Departure } from '../../src/protocol/admin/admin-report.ts';
 import type { RoomReport } from '../../src/protocol/broker-api.ts';
+import { SERVED_LEVEL_MIN } from '../../src/protocol/level-of.ts';
 import {
   NOTHING_REQUIRED,
   type Requirement,
@@ -98,15 +99,17 @@ export class AdminGroup {
   standbyReportOf = (_nodeId: NodeId): StandbyReport | null => null;
   timeOf = (_node: RunningNode, clock: Clock): LeaderTime => new LeaderTime(clock);
 
-  private constructor(group: ReplicaGroup) {
-    this.group = group;
+  /** No node runs yet. */
+  constructor(options: GroupOptions = {}) {
+    this.group = new ReplicaGroup({ servedLevelMinOf: () => SERVED_LEVEL_MIN, ...options });
   }
 
   static async started(
     options: GroupOptions = {},
     prepare: (admins: AdminGroup) => void = () => {},
   ): Promise<AdminGroup> {
-    const admins = new AdminGroup(await ReplicaGroup.started(options));
+    const admins = new AdminGroup(options);
+    for (const nodeId of admins.group.nodeIds) await admins.group.start(nodeId);
     prepare(admins);
     for (const node of admins.group.running.values()) admins.attach(node);
     await admins.group.createTopic();
@@ -131,6 +134,7 @@ export class AdminGroup {
       replica,
       security: () => security.report(),
       featureLevelMax: this.featureLevelMax,
+      onOlderMember: (why) => void node.failures.push(new Error(why)),
       clock,
       time: this.timeOf(node, clock),
       transport: this.#transportOf(nodeId),

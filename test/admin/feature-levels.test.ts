@@ -1,12 +1,7 @@
 /** The feature level of a group follows the programs of its members. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  FEATURE_NEW_GROUP_MS,
-  FEATURE_NEW_GROUP_POLL_MS,
-  FEATURE_POLL_PERIOD_MS,
-  FEATURE_SETTLED_MS,
-} from '../../src/broker/group/admin/limits.ts';
+import { FEATURE_POLL_PERIOD_MS, FEATURE_SETTLED_MS } from '../../src/broker/group/admin/limits.ts';
 import { FeatureReconciler } from '../../src/broker/group/admin/reconcilers/feature-reconciler.ts';
 import type { GroupObserver } from '../../src/broker/group/admin/view/group-observer.ts';
 import type { Replica } from '../../src/replica/replica.ts';
@@ -70,8 +65,6 @@ test('as long as one member is older, or does not answer, the level stays', asyn
 test('a group with messages waits until the upgrade is unlikely to be taken back', async () => {
   const { admins, programs, levels } = await upgradedGroup(standardApplyRules);
   const today = [FEATURE_LEVEL_MAX, FEATURE_LEVEL_MAX, FEATURE_LEVEL_MAX];
-  await admins.group.pass(FEATURE_NEW_GROUP_MS);
-  deepEqual(levels(), today);
   await sendOne(admins);
   await admins.stop(n(3));
   programs.set('n3', LATER_PROGRAM);
@@ -91,15 +84,14 @@ test('a group with messages waits until the upgrade is unlikely to be taken back
 });
 
 /** The reconciler of a leader that has just begun, and whose one member can be of any version. */
-function aReconciler({ firstStoredAtMs }: { firstStoredAtMs: number | null }) {
+function aReconciler() {
   const clock = new ManualClock();
   const raised: number[] = [];
   const health = { featureLevelMax: LATER_LEVEL };
   const state = {
-    featureLevel: 1,
+    featureLevel: FEATURE_LEVEL_MAX,
     featureLevelMax: LATER_LEVEL,
-    firstStoredAtMs,
-    storeTimeFrom: () => state.firstStoredAtMs,
+    storeTimeFrom: () => 1,
   };
   const members = [{ nodeId: n(1) }];
   const replica = {
@@ -112,37 +104,25 @@ function aReconciler({ firstStoredAtMs }: { firstStoredAtMs: number | null }) {
     replica: replica as unknown as Replica,
     observer: { answers: async () => new Map([[n(1), { health }]]) } as unknown as GroupObserver,
     clock,
-    levelMax: null,
+    finalLevel: LATER_LEVEL,
     raise: async (level) => {
       raised.push(level);
       state.featureLevel = level;
     },
   });
-  const pass = async (ms: number, stepMs = FEATURE_POLL_PERIOD_MS): Promise<void> => {
-    for (let left = ms; left > 0; left -= stepMs) {
-      clock.advance(stepMs);
+  const pass = async (ms: number): Promise<void> => {
+    for (let left = ms; left > 0; left -= FEATURE_POLL_PERIOD_MS) {
+      clock.advance(FEATURE_POLL_PERIOD_MS);
       await new Promise((resolve) => setImmediate(resolve));
     }
   };
-  return { clock, raised, health, state, reconciler, pass };
+  return { clock, raised, health, reconciler, pass };
 }
 
-test('a new group does not wait: its last member may answer after its first message', async () => {
-  const { raised, health, state, reconciler, pass } = aReconciler({ firstStoredAtMs: null });
-  health.featureLevelMax = 0;
-  await pass(FEATURE_NEW_GROUP_MS / 2, FEATURE_NEW_GROUP_POLL_MS);
-  state.firstStoredAtMs = 1;
-  deepEqual(raised, []);
-  health.featureLevelMax = LATER_LEVEL;
-  await pass(2 * FEATURE_NEW_GROUP_POLL_MS, FEATURE_NEW_GROUP_POLL_MS);
-  deepEqual(raised, [LATER_LEVEL]);
-  reconciler.close();
-});
-
 test('the bound of that time counts from when all members are able', async () => {
-  const { clock, raised, health, reconciler, pass } = aReconciler({ firstStoredAtMs: 1 });
+  const { clock, raised, health, reconciler, pass } = aReconciler();
   await pass(FEATURE_SETTLED_MS / 2);
-  health.featureLevelMax = 1;
+  health.featureLevelMax = FEATURE_LEVEL_MAX;
   await pass(FEATURE_POLL_PERIOD_MS);
   health.featureLevelMax = LATER_LEVEL;
   await pass(FEATURE_SETTLED_MS - FEATURE_POLL_PERIOD_MS);

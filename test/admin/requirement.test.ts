@@ -179,12 +179,3 @@ test('check names a chain that ends soon or is not trusted', async () => {
   equal(await examine({ problem: 'No intermediate' }), 'warning n2: No intermediate');
   await admins.stopAll();
 });
-
-test('below feature level 3 it is refused', async () => {
-  const admins = await AdminGroup.started({}, (group) => {
-    group.featureLevelMax = 2;
-    for (const number of [1, 2, 3]) group.means.set(n(number), ABLE);
-  });
-  deepEqual(await admins.refused(TLS), ['featureLevel']);
-  await admins.stopAll();
-});

@@ -2,11 +2,7 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import {
-  ADMIN_RETRY_MS,
-  LEADER_ZONES,
-  LOCATION_POLL_MS,
-} from '../../src/broker/group/admin/limits.ts';
+import { ADMIN_RETRY_MS, LEADER_ZONES } from '../../src/broker/group/admin/limits.ts';
 import { leaderStandingOf } from '../../src/broker/group/admin/spread/leader-standing.ts';
 import { failuresSurvived } from '../../src/client/failures-survived.ts';
 import { failureText } from '../../src/page/format.ts';
@@ -24,10 +20,9 @@ const SETTLE_MS = 5_000;
 /** The first letter of a zone is its region. */
 const at = (zone: string) => ({ zone, region: zone.charAt(0) });
 
-async function inZones(t: TestContext, zones: string, featureLevelMax: number | null = null) {
+async function inZones(t: TestContext, zones: string) {
   const names = zones.split(' ');
   const admins = await AdminGroup.started({ size: names.length }, (each) => {
-    each.featureLevelMax = featureLevelMax;
     for (const [i, zone] of names.entries()) each.facts.set(n(i + 1), at(zone));
   });
   t.after(() => admins.stopAll());
@@ -61,12 +56,8 @@ async function inZones(t: TestContext, zones: string, featureLevelMax: number | 
   };
 }
 
-test('locations are recorded at level 3, and a later setting is shown but not taken', async (t) => {
-  const { admins, group, recorded, errors } = await inZones(t, 'a1 b1 c1', 2);
-  deepEqual(recorded(), [undefined, undefined, undefined]);
-  ok((await admins.refused(set({ survives: 'node' }))).includes('featureLevel'));
-  await admins.change({ kind: 'finalizeFeatures', level: 3 });
-  await group.pass(2 * LOCATION_POLL_MS);
+test('locations are recorded, and a later setting is shown but not taken', async (t) => {
+  const { admins, group, recorded, errors } = await inZones(t, 'a1 b1 c1');
   deepEqual(recorded(), ['a1', 'b1', 'c1']);
 
   await admins.stop(n(3));
@@ -251,20 +242,18 @@ test('a member without a leader does not hold a lift, which it has authorized on
   ok(group.clock.wallMs() - beforeMs < ADMIN_RETRY_MS);
 });
 
-for (const level of [3, 4]) {
-  test(`checks, steps and outcomes have reasons, and events from level 4: at level ${level}`, async (t) => {
-    const { admins } = await inZones(t, 'a1 b1 c1', level);
-    const chinese = (reason: Check['observedReason']) =>
-      failureText({ message: 'Other words.', reason }, zh);
-    const checked = await admins.ask({ kind: 'check' });
-    ok(checked.kind === 'check');
-    for (const { observedReason, limitReason } of checked.report.checks)
-      for (const reason of [observedReason, limitReason]) ok(chinese(reason) !== 'Other words.');
-    const { plan, reason } = await admins.change(set({ survives: 'zone' }));
-    equal(chinese(plan.steps[0]?.reason), '声明：须能承受一个可用区故障（此前：无）');
-    equal(chinese(reason), '已声明：须能承受一个可用区故障');
-    const trail = await admins.ask({ kind: 'events', afterSequence: 0, countMax: 100 });
-    ok(trail.kind === 'events');
-    deepEqual(trail.report.events.at(-1)?.reason, level === 4 ? reason : undefined);
-  });
-}
+test('checks, steps, outcomes and events have reasons', async (t) => {
+  const { admins } = await inZones(t, 'a1 b1 c1');
+  const chinese = (reason: Check['observedReason']) =>
+    failureText({ message: 'Other words.', reason }, zh);
+  const checked = await admins.ask({ kind: 'check' });
+  ok(checked.kind === 'check');
+  for (const { observedReason, limitReason } of checked.report.checks)
+    for (const reason of [observedReason, limitReason]) ok(chinese(reason) !== 'Other words.');
+  const { plan, reason } = await admins.change(set({ survives: 'zone' }));
+  equal(chinese(plan.steps[0]?.reason), '声明：须能承受一个可用区故障（此前：无）');
+  equal(chinese(reason), '已声明：须能承受一个可用区故障');
+  const trail = await admins.ask({ kind: 'events', afterSequence: 0, countMax: 100 });
+  ok(trail.kind === 'events');
+  deepEqual(trail.report.events.at(-1)?.reason, reason);
+});

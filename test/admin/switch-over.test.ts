@@ -9,7 +9,7 @@ import { NO_OPTIONS } from '../../src/protocol/admin/admin.ts';
 import { isJoint } from '../../src/raft/membership.ts';
 import { standbysOf } from '../../src/raft/standbys.ts';
 import { ids, outgoing, receiveRequest } from '../broker/broker-fixture.ts';
-import { AdminGroup, n } from './admin-group.ts';
+import { n } from './admin-group.ts';
 import { addStandby, MAIN, openStandbyScene, type StandbyScene, WEST } from './standby-scene.ts';
 
 const switchTo = (region: string) => ({ kind: 'switchOver', region }) as const;
@@ -33,7 +33,7 @@ test('a standby is a learner that stays one, and its ticket names its region', a
   await scene.close();
 });
 
-test('a standby needs a valid region without voters, and level 3', async () => {
+test('a standby needs a valid region without voters', async () => {
   const { admins, close } = await openStandbyScene([]);
   const { region: _, ...nowhere } = addStandby(n(4));
   deepEqual(await admins.refused(nowhere), ['standbyRegion']);
@@ -42,12 +42,6 @@ test('a standby needs a valid region without voters, and level 3', async () => {
   await admins.change({ ...nowhere, isStandby: false });
   deepEqual(await admins.refused(addStandby(n(4))), ['nodeIdUnused']);
   await close();
-
-  const old = await AdminGroup.started({}, (prepared) => {
-    prepared.featureLevelMax = 2;
-  });
-  deepEqual(await old.refused(addStandby(n(4))), ['featureLevel']);
-  await old.stopAll();
 });
 
 test('a switch-over swaps the roles, keeps offsets and handles, and can be reversed', async () => {

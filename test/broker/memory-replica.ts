@@ -300,6 +300,9 @@ export class MemoryReplica implements Replica {
     return this.#leadership;
   }
 
+  /** The test chooses the level. */
+  awaitsMigration = (): boolean => false;
+
   term(): Term {
     return this.status().term;
   }

@@ -51,11 +51,11 @@ export class TwoSites {
     t.after(() => sites.kill(...group.running.keys()));
     await group.createTopic();
     await group.pinned();
+    const { replica } = await group.leader();
     const words = { actor: 'a', action: 'raise', phase: 'done', planHash: '', details: '' };
     const line = { ...words, atMs: 1, configIndex: LogIndex(0) };
-    const deed = { kind: 'setFeatureLevel', level: 3 } as const;
+    const deed = { kind: 'setFeatureLevel', level: replica.state.featureLevelMax } as const;
     const records = encodeCommandRecord({ kind: 'admin', line, deed });
-    const { replica } = await group.leader();
     await group.outcomeOf(replica.propose({ records, messageRecordAt: [] }));
     for (const [at, member] of replica.status().membership.membership.members.entries()) {
       await group.change({ kind: 'describe', member: { ...member, region: voters[at]! } });

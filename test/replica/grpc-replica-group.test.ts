@@ -100,6 +100,7 @@ class Broker {
     const common = { log, members, addresses, clock: this.#clock, random, onFatal };
     this.#transport = createGrpcPeerTransport({ ...common, onEvent: () => {} });
     this.replica = await startReplica({
+      servedLevelMin: 1,
       ...common,
       identity,
       state,

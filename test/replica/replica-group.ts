@@ -67,6 +67,8 @@ export interface GroupOptions {
   readonly mustYield?: MustYield;
   /** Of a replica that applies something else than its log says. */
   readonly rulesOf?: (nodeId: NodeId) => ApplyRules;
+  /** Default: 1, since a bare replica has nobody to raise its level. */
+  readonly servedLevelMinOf?: (nodeId: NodeId) => number;
 }
 
 export class ReplicaGroup {
@@ -171,6 +173,7 @@ export class ReplicaGroup {
         limits: this.#options.snapshotLimits ?? {},
       },
       clock: this.clock,
+      servedLevelMin: this.#options.servedLevelMinOf?.(nodeId) ?? 1,
       recentSizeBytes: this.#options.recentSizeBytes ?? RECENT_SIZE_BYTES,
       random: new Prng(this.#options.seed ?? 1, `${nodeId}-${log.recovered.bootCount}`),
       onFatal,

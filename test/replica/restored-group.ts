@@ -97,6 +97,7 @@ export class RestoredGroup {
       onEvent: (event) => peerEvents.push(event),
     });
     const replica = await startReplica({
+      servedLevelMin: 1,
       identity,
       members: founders,
       addresses,

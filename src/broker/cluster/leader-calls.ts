@@ -91,6 +91,17 @@ type TryResult =
   | { readonly kind: 'pause' }
   | { readonly kind: 'noLeader' };
 
+/** What a node answers while it awaits its migration: reports on itself, and the steps that give its group a leader. */
+const BEFORE_MIGRATION: readonly BrokerRequest['kind'][] = [
+  'status',
+  'diagnostics',
+  'accessReport',
+  'keyReport',
+  'failOverSurvey',
+  'failOverFence',
+  'failOverForce',
+];
+
 export class LeaderCalls {
   readonly #options: LeaderCallsOptions;
   readonly #nodeId: NodeId;
@@ -188,6 +199,10 @@ export class LeaderCalls {
 
   #tryOnce(attempt: Attempt): TryResult | Promise<TryResult> {
     const { replica } = this.#options;
+    if (replica.awaitsMigration() && !BEFORE_MIGRATION.includes(attempt.request.kind)) {
+      if (attempt.hops > 0) throw new LeadershipLost();
+      return this.#beforeServing(attempt);
+    }
     const leadership = replica.leadership();
     const { answeredBy } = BROKER_CALLS.formOf(attempt.request);
     if (answeredBy === 'askedNode' || leadership !== null) {
@@ -206,7 +221,7 @@ export class LeaderCalls {
     return this.#forward(attempt, leader, () => replica.leader() === leader);
   }
 
-  /** This node has won the election. Requests wait until its no-op is applied, unless that waits for a lost site. */
+  /** Requests wait until this node has applied its no-op or the migration, unless that waits for a lost site. */
   #beforeServing({ retried }: Attempt): TryResult {
     const status = this.#options.replica.status();
     const stall = stallOf(status);
@@ -319,8 +334,9 @@ export class LeaderCalls {
   async #untilLeader(attempt: Attempt): Promise<void> {
     const { replica } = this.#options;
     // A leader that has appeared since the try would cause no further event.
-    if (replica.leadership() !== null || (replica.leader() ?? this.#nodeId) !== this.#nodeId)
-      return;
+    const isLed =
+      replica.leadership() !== null || (replica.leader() ?? this.#nodeId) !== this.#nodeId;
+    if (isLed && !replica.awaitsMigration()) return;
     if (this.#waiting >= GATEWAY_LIMITS.waitingCallsMax) {
       throw brokerError('leaderWaitersMax', {
         count: this.#waiting,

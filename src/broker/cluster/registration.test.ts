@@ -76,6 +76,7 @@ class MemoryReplica {
         appliedIndex: this.appliedIndex,
       },
       leadership: () => this.leads,
+      awaitsMigration: () => false,
       onLeadership: () => {},
       onRoleChange: (listener: RoleListener) => this.#onRole.push(listener),
       onApplied: (listener: never) => this.#onApplied.push(listener),

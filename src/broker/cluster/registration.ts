@@ -52,7 +52,13 @@ const GROUP_RESULTS: readonly string[] = ['historyPut', 'brokerGroupPut', 'lossP
 export interface RegistrationOptions {
   readonly replica: Pick<
     Replica,
-    'status' | 'state' | 'leadership' | 'onLeadership' | 'onRoleChange' | 'onApplied'
+    | 'status'
+    | 'state'
+    | 'awaitsMigration'
+    | 'leadership'
+    | 'onLeadership'
+    | 'onRoleChange'
+    | 'onApplied'
   >;
   readonly addresses: NodeAddresses;
   /** `host:port` of each name server. With an empty list, nothing is registered. */
@@ -358,7 +364,8 @@ class Link {
   #registration(): Registration {
     const { replica, addresses } = this.#options;
     // Without a classic port a node is in no route, and the command line still finds it.
-    const isAvoided = isUnlisted(replica) || this.#options.freshness?.isStale === true;
+    const isAvoided =
+      isUnlisted(replica) || replica.awaitsMigration() || this.#options.freshness?.isStale === true;
     const classic = isAvoided ? null : (this.#options.classic ?? null);
     const isWaiting = this.#options.awaitsCatalogue?.() ?? false;
     const topics = isWaiting ? [] : replica.state.topics();

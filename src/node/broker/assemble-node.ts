@@ -13,7 +13,6 @@ import { QuotaGate } from '../../broker/front/quota-gate.ts';
 import type { Broker, BrokerOptions as GroupOptions } from '../../broker/group/broker.ts';
 import { GroupNodes } from '../../broker/group/core/leader/group-nodes.ts';
 import { discoverProvider } from '../../io/node/oidc/discover-provider.ts';
-import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { awaitsCatalogue } from '../../store/state/features/catalogue/tables.ts';
 import { rosterOf } from '../../store/state/features/placement/histories.ts';
 import { revokedFingerprints } from '../../store/state/features/settings/certificates.ts';
@@ -112,7 +111,7 @@ function groupSettings({ options, replica }: NodePorts) {
     // A directory that has seen a term may come from an earlier version, or from a restore.
     isFounder: isListed && replica.log.recovered.hardState.term === 0,
     joinsCatalogue: true,
-    raisesLevel: (options.featureLevelMax ?? LEVEL_OF.catalogue) >= LEVEL_OF.catalogue,
+    raisesLevel: true,
     catalogueSilenceMsMax:
       options.settings['catalogue-silence-seconds'] * 1_000 || Number.POSITIVE_INFINITY,
     spreadsLeaders: options.settings['leader-spreading'] === 'on',

@@ -26,7 +26,7 @@ export interface NodeAdminOptions {
 }
 
 export function startAdmin(
-  { options, replica, clock, logger, machine, network, security }: NodePorts,
+  { options, replica, clock, logger, machine, network, onOlderMember, security }: NodePorts,
   { broker, ...told }: NodeAdminOptions,
 ): Pick<Admin, 'answer' | 'stepAside' | 'close'> {
   const { members, location, featureLevelMax } = options;
@@ -51,6 +51,7 @@ export function startAdmin(
     facts,
     randomBytes,
     featureLevelMax,
+    onOlderMember,
     brokerGroups: told.brokerGroups,
     mayRun: (brokerGroup) => mayRun(told.directory, brokerGroup),
     transport: network.admin,

@@ -41,6 +41,8 @@ export interface NodePorts {
   readonly onSuperseded: (why: string) => void;
   /** Called when a restored group has replaced this one. The callback must end the node. */
   readonly onReplaced: (why: string) => void;
+  /** Called when members of an older version serve the group below the served level. The callback must end the node. */
+  readonly onOlderMember: (why: string) => void;
 }
 
 export interface NetworkPorts {

@@ -162,6 +162,7 @@ async function openNode(options: BrokerOptions, tools: ServingTools, late: LateP
     createBroker,
     onSuperseded: (why) => exitSuperseded(why, options.directory),
     onReplaced: (why) => exitWith(new FatalError('refusedByGroup', why)),
+    onOlderMember: (why) => exitWith(new FatalError('programTooOld', why)),
   });
   await node.started;
   return { node, integrity, diskRoom };

@@ -30,7 +30,6 @@ import { DevDirectory, runningSupervisor } from './dev-directory.ts';
 import { sizeOf } from './dev-size.ts';
 import { addStandby, signAsOperator, standbysToJoin } from './dev-standbys.ts';
 import { ChildFailed, LocalCluster } from './local-cluster.ts';
-import { untilLevelRaised } from './node-probes.ts';
 import { CLUSTER_ID, type DevPlan, HOST, isFounder, planDev, shownDirectory } from './plan.ts';
 
 /** This timeout restarts whenever a long task of a node advances. */
@@ -229,7 +228,6 @@ class Dev {
       const status = await this.#ready();
       if (status === null) return null;
       if (hasData) await this.#applyOptions();
-      else await untilLevelRaised(this.#plan.nodes.map(({ http }) => http));
       return status;
     } catch (error) {
       waiting.stop();

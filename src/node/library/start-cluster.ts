@@ -9,7 +9,7 @@ import { exitCodeMeaning } from '../../cli/invocation/exit-codes.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';
 import { freePorts } from '../../io/node/ports.ts';
 import { ChildFailed, LocalCluster } from '../dev/local-cluster.ts';
-import { isReady, untilLevelRaised } from '../dev/node-probes.ts';
+import { isReady } from '../dev/node-probes.ts';
 import { HOST, planDev } from '../dev/plan.ts';
 
 export interface ClusterOptions {
@@ -127,7 +127,6 @@ class TestCluster implements Cluster {
   async start(): Promise<void> {
     await this.#processes.start();
     for (const { http } of this.#plan.nodes) await until(() => isReady(http));
-    await untilLevelRaised(this.#plan.nodes.map(({ http }) => http));
     // A test that forgets to stop the cluster still ends.
     this.#processes.hold(false);
   }

@@ -141,6 +141,8 @@ class ScriptedNode implements NodeView {
     return this.current;
   }
 
+  awaitsMigration = (): boolean => false;
+
   leadership(): Leadership | null {
     const { nodeId, leader, term } = this.current;
     return this.isServing && leader === nodeId ? { term } : null;

@@ -5,6 +5,7 @@
 
 import { unreachable } from '../../base/assert.ts';
 import { type TaskReport, taskText } from '../../base/task-progress.ts';
+import { SERVED_LEVEL_MIN } from '../../protocol/level-of.ts';
 import type { Replica, ReplicaStatus } from '../../replica/replica.ts';
 import type { InstallStatus } from '../../replica/snapshot/snapshot-status.ts';
 import type { DiskStats } from '../../store/log/commit-log.ts';
@@ -65,7 +66,10 @@ export function readyChecks(node: Readiness, staleness: string | null): readonly
   const hasLeader = leader !== null && !isTakingOver;
   // Without a leader the lag is unknown, and the leader check already fails.
   const isBehind = hasLeader && !node.isCaughtUp();
-  const unserved = refusal ?? (hasLeader && !isBehind ? staleness : null);
+  const migration = replica.awaitsMigration()
+    ? `the node has not reached feature level ${SERVED_LEVEL_MIN} yet`
+    : null;
+  const unserved = refusal ?? migration ?? (hasLeader && !isBehind ? staleness : null);
   return [
     {
       name: 'leader',
@@ -139,7 +143,7 @@ export function healthText(
 }
 
 /** The part of a Replica that the HTTP endpoint reads. */
-export interface NodeView extends Pick<Replica, 'leadership' | 'onRoleChange'> {
+export interface NodeView extends Pick<Replica, 'awaitsMigration' | 'leadership' | 'onRoleChange'> {
   readonly state: Pick<
     DerivedState,
     'topic' | 'group' | 'topicCount' | 'groupCount' | 'groups' | 'keyedTopics' | 'featureLevel'

@@ -61,6 +61,7 @@ export class ReplicaView implements NodeReplica {
   };
 
   readonly leadership = () => (this.#isLeader ? this.#inner.leadership() : null);
+  readonly awaitsMigration = () => false;
   readonly leader = () =>
     this.#group.isCutOff(this) ? null : (this.#group.leader?.nodeId ?? null);
   readonly term = () => this.#inner.leadership()?.term ?? this.#inner.term();

@@ -112,6 +112,7 @@ function portsOf(surroundings: Surroundings): NodePorts {
     },
     onSuperseded: onEnd,
     onReplaced: onEnd,
+    onOlderMember: onEnd,
   };
 }
 

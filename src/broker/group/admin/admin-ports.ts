@@ -86,6 +86,8 @@ export interface AdminOptions {
   readonly capacityUsage: () => readonly CapacityUsage[];
   /** The highest feature level that the leader activates automatically; null: the highest that all members support. */
   readonly featureLevelMax?: number | null;
+  /** See MigrationOptions. */
+  readonly onOlderMember: (why: string) => void;
   /** Default: leadership is not spread among the machines of several broker groups. */
   readonly brokerGroups?: BrokerGroups;
   /** Whether a node of this retired broker group may still run. Default: certificates are not recorded or revoked. */

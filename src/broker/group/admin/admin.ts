@@ -24,6 +24,7 @@ import { sentenceFields } from '../../../protocol/admin/admin-plan.ts';
 import { isSettingKey, unrecordedDefault } from '../../../protocol/cluster-settings.ts';
 import { adminError } from '../../../protocol/failures/errors.ts';
 import { type Worded, worded } from '../../../protocol/failures/reasons.ts';
+import { SERVED_LEVEL_MIN } from '../../../protocol/level-of.ts';
 import { stallOf } from '../../../replica/two-site-stall.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';
@@ -47,6 +48,7 @@ import { FeatureReconciler } from './reconcilers/feature-reconciler.ts';
 import { LeaderTimer } from './reconcilers/leader-timer.ts';
 import { LeaderZoneReconciler } from './reconcilers/leader-zone-reconciler.ts';
 import { keepLocations } from './reconcilers/location-reconciler.ts';
+import { Migration } from './reconcilers/migration.ts';
 import { keepRequirement } from './reconcilers/requirement-reconciler.ts';
 import { keepLeadersSpread } from './reconcilers/spread-reconciler.ts';
 import { CatchupMeter } from './view/catchup-meter.ts';
@@ -71,6 +73,7 @@ export class Admin {
   readonly #runner: ChangeRunner;
   readonly #questions: QuestionHandlers;
   readonly #drain: LeaderTimer;
+  readonly #migration: Migration;
   readonly #features: FeatureReconciler;
   readonly #requirement: LeaderTimer;
   readonly #locations: LeaderTimer;
@@ -126,11 +129,17 @@ export class Admin {
     };
     this.#spread = brokerGroups && keepLeadersSpread({ replica, clock, brokerGroups, transfer });
     this.#certificates = keepCertificates(options, observer, log);
+    const finalLevel = finalLevelOf(options);
+    this.#migration = new Migration({
+      ...watched,
+      finalLevel,
+      onOlderMember: options.onOlderMember,
+    });
     this.#features = new FeatureReconciler({
       replica,
       clock,
       observer,
-      levelMax: options.featureLevelMax ?? null,
+      finalLevel,
       raise: (level) => this.#runner.run({ kind: 'finalizeFeatures', level }, BY_ITSELF),
     });
   }
@@ -162,6 +171,7 @@ export class Admin {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#drain.close();
+    this.#migration.close();
     this.#features.close();
     this.#requirement.close();
     this.#locations.close();
@@ -327,6 +337,11 @@ function pause(clock: Clock): Promise<void> {
   return new Promise((resolve) => {
     clock.setTimer(ADMIN_RETRY_MS, resolve);
   });
+}
+
+function finalLevelOf({ featureLevelMax, replica }: AdminOptions): number {
+  const wanted = Math.max(featureLevelMax ?? Number.POSITIVE_INFINITY, SERVED_LEVEL_MIN);
+  return Math.min(wanted, replica.state.featureLevelMax);
 }
 
 function keepCertificates(options: AdminOptions, observer: GroupObserver, log: AdminLog) {

@@ -64,10 +64,10 @@ export const MIXED_SUBSCRIPTIONS_TOLD_MAX = 3;
 export const BACKLOGS_TOLD_MAX = 5;
 /** How often the leader checks whether all members support a higher feature level. */
 export const FEATURE_POLL_PERIOD_MS = 5_000;
-/** The poll period in a new group, whose first message may need the level. */
-export const FEATURE_NEW_GROUP_POLL_MS = 100;
-/** How long a group that was empty at the election counts as new. Slow machines need this long until all members answer. */
-export const FEATURE_NEW_GROUP_MS = 15_000;
+/** How often a node below the served feature level looks for members of an older version. */
+export const MIGRATION_POLL_MS = 1_000;
+/** How often a leader below the served feature level tries to raise it. Clients wait meanwhile. */
+export const MIGRATION_LEADER_POLL_MS = 100;
 /** How long all members must support a level before it is raised automatically: the time to roll back an upgrade. */
 export const FEATURE_SETTLED_MS = 10 * 60 * 1_000;
 

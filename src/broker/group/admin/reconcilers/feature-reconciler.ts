@@ -6,12 +6,7 @@
 import { PhysicalOffset } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import type { Replica } from '../../../../replica/replica.ts';
-import {
-  FEATURE_NEW_GROUP_MS,
-  FEATURE_NEW_GROUP_POLL_MS,
-  FEATURE_POLL_PERIOD_MS,
-  FEATURE_SETTLED_MS,
-} from '../limits.ts';
+import { FEATURE_POLL_PERIOD_MS, FEATURE_SETTLED_MS } from '../limits.ts';
 import type { GroupObserver } from '../view/group-observer.ts';
 import { LeaderTimer } from './leader-timer.ts';
 
@@ -19,8 +14,8 @@ export interface FeatureReconcilerOptions {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly observer: GroupObserver;
-  /** The highest level to raise automatically; null: the highest that this program supports. */
-  readonly levelMax: number | null;
+  /** The highest level to raise automatically. */
+  readonly finalLevel: number;
   /** @throws AdminError, BrokerError, LeadershipLost: the next run tries again */
   readonly raise: (level: number) => Promise<unknown>;
 }
@@ -35,14 +30,13 @@ export class FeatureReconciler {
   readonly #timer: LeaderTimer;
   /** The level that every member supports, and since when this leader has seen that. */
   #able: Able | null = null;
-  /** The group counts as new until then, even if it has stored messages since this leadership began. */
-  #newUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: FeatureReconcilerOptions) {
     this.#options = options;
     const { replica, clock } = options;
-    replica.onLeadership((leadership) => this.#onLeadership(leadership !== null));
-    this.#onLeadership(replica.leadership() !== null);
+    replica.onLeadership(() => {
+      this.#able = null;
+    });
     this.#timer = new LeaderTimer(replica, clock, {
       delayMs: () => this.#delayMs(),
       run: () => this.#poll(),
@@ -53,44 +47,28 @@ export class FeatureReconciler {
     this.#timer.close();
   }
 
-  #onLeadership(isLeader: boolean): void {
-    this.#able = null;
-    const isNew = isLeader && this.#isEmpty;
-    if (isNew) this.#newUntilMs = this.#options.clock.monotonicMs() + FEATURE_NEW_GROUP_MS;
-  }
-
   /** A group that has never stored a message needs no time for a rollback. */
   get #isEmpty(): boolean {
     return this.#options.replica.state.storeTimeFrom(PhysicalOffset(0)) === null;
   }
 
-  /** In a new group the members are still starting, and the first client may need the level. */
-  get #isNew(): boolean {
-    return this.#options.clock.monotonicMs() < this.#newUntilMs;
-  }
-
   #delayMs(): number | null {
-    if (this.#options.replica.state.featureLevel >= this.#levelMax) return null;
-    return this.#isNew ? FEATURE_NEW_GROUP_POLL_MS : FEATURE_POLL_PERIOD_MS;
-  }
-
-  get #levelMax(): number {
-    const { replica, levelMax } = this.#options;
-    return Math.min(levelMax ?? Number.POSITIVE_INFINITY, replica.state.featureLevelMax);
+    const { replica, finalLevel } = this.#options;
+    return replica.state.featureLevel >= finalLevel ? null : FEATURE_POLL_PERIOD_MS;
   }
 
   async #poll(): Promise<void> {
-    const { replica, clock, observer, raise } = this.#options;
+    const { replica, clock, observer, finalLevel, raise } = this.#options;
     const answers = await observer.answers();
     const { members } = replica.status().membership.membership;
     const levels = members.map(({ nodeId }) => answers.get(nodeId)?.health?.featureLevelMax ?? 0);
-    const level = Math.min(this.#levelMax, ...levels);
+    const level = Math.min(finalLevel, ...levels);
     if (level <= replica.state.featureLevel) {
       this.#able = null;
       return;
     }
     if (this.#able?.level !== level) this.#able = { level, sinceMs: clock.monotonicMs() };
     const isSettled = clock.monotonicMs() - this.#able.sinceMs >= FEATURE_SETTLED_MS;
-    if (isSettled || this.#isNew || this.#isEmpty) await raise(level);
+    if (isSettled || this.#isEmpty) await raise(level);
   }
 }

@@ -47,26 +47,37 @@ function ownAnswer({ ownHealth }: SurveyOptions): MemberHealth {
 }
 
 async function ask(member: Member, options: SurveyOptions): Promise<MemberHealth> {
-  const { clock, replica, transport } = options;
-  const { nodeId } = member;
-  const address = replica.addressesOf(nodeId)?.raft ?? member.raftAddress;
+  const { clock } = options;
+  const askedAtMs = clock.monotonicMs();
+  const reply = await call(member, 'health', options);
+  if (reply instanceof BrokerCallFailure) return silent(member.nodeId, reply.worded);
+  return answerOf(member.nodeId, reply, clock.wallMs(), clock.monotonicMs() - askedAtMs);
+}
+
+/** The feature level that a member has applied; null if it does not tell. */
+export async function levelAt(nodeId: NodeId, options: SurveyOptions): Promise<number | null> {
+  const { nodeId: self, membership } = options.replica.status();
+  if (nodeId === self) return options.replica.state.featureLevel;
+  const member = membership.membership.members.find((each) => each.nodeId === nodeId);
+  const reply = member && (await call(member, 'members', options));
+  if (reply instanceof BrokerCallFailure || reply?.kind !== 'answer') return null;
+  return reply.response.kind === 'members' ? reply.response.report.featureLevel : null;
+}
+
+async function call(
+  { nodeId, raftAddress }: Member,
+  kind: 'health' | 'members',
+  { clock, replica, transport }: SurveyOptions,
+): Promise<AdminReply | BrokerCallFailure> {
+  const address = replica.addressesOf(nodeId)?.raft ?? raftAddress;
   const controller = new AbortController();
   const timer = clock.setTimer(HEALTH_ASK_MS_MAX, () => controller.abort());
-  const askedAtMs = clock.monotonicMs();
+  const own = { remainingMs: HEALTH_ASK_MS_MAX, hops: 1, stale: true, options: NO_OPTIONS };
   try {
-    const call = {
-      remainingMs: HEALTH_ASK_MS_MAX,
-      hops: 1,
-      stale: true,
-      options: NO_OPTIONS,
-      request: { kind: 'health' },
-    } as const;
-    const reply = await transport.call(address, call, controller.signal);
-    const roundTripMs = clock.monotonicMs() - askedAtMs;
-    return answerOf(nodeId, reply, clock.wallMs(), roundTripMs);
+    return await transport.call(address, { ...own, request: { kind } }, controller.signal);
   } catch (error) {
     if (!(error instanceof BrokerCallFailure)) throw error;
-    return silent(nodeId, error.worded);
+    return error;
   } finally {
     timer.cancel();
   }
