@@ -1,8 +1,9 @@
 /**
  * The tree is the architecture: this test reads every import under src/ and fails on one that goes
- * up, sideways, into the world from a pure layer, or round in a circle (docs/ARCHITECTURE.md).
+ * up, sideways, into the world from a pure layer, or round in a circle (docs/ARCHITECTURE.md). Circles are
+ * also refused in tools/ and bench/.
  */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
@@ -89,13 +90,16 @@ function sourceFiles(folder: string): string[] {
   return readdirSync(folder).flatMap((name) => {
     const path = join(folder, name);
     if (statSync(path).isDirectory()) return sourceFiles(path);
-    return /\.tsx?$/.test(name) && !name.endsWith('.test.ts') ? [path] : [];
+    return /\.(tsx?|mjs)$/.test(name) && !name.endsWith('.test.ts') ? [path] : [];
   });
 }
 
 function importsOf(path: string): Import[] {
-  const text = readFileSync(path, 'utf8');
-  const pattern = /^(?:import|export)\s+[^;'"]*?(?:from\s+)?['"]([^'"]+)['"]/gm;
+  return importsIn(path, readFileSync(path, 'utf8'));
+}
+
+function importsIn(path: string, text: string): Import[] {
+  const pattern = /(?:^import |^(?:import|export)\s[^;'"]*?\bfrom |\bimport\()['"]([^'"]+)['"]/gm;
   return [...text.matchAll(pattern)].map((match) => ({
     from: path,
     specifier: match[1]!,
@@ -178,7 +182,8 @@ test('the HTTP/2 transport is pure: it imports only base, and has no clock, prom
 });
 
 test('no folder has a cycle among its files and subfolders, not even through types', () => {
-  equal(firstCycle(siblingEdges(all.filter(isLocal))), null);
+  const imports = [...all, ...['tools', 'bench'].flatMap(sourceFiles).flatMap(importsOf)];
+  equal(firstCycle(siblingEdges(imports.filter(isLocal))), null);
 });
 
 test('bin has only the entry points of the package', () => {
@@ -239,4 +244,15 @@ test('the cycle finder finds two folders that import each other through differen
     { from: 'src/a/c/three.ts', specifier: '../b/four.ts' },
   ];
   equal(firstCycle(siblingEdges(imports)), 'src/a/b -> src/a/c -> src/a/b');
+});
+
+test('the cycle finder follows types, re-exports and dynamic imports through the views of the page', () => {
+  const imports = [
+    ...importsIn('src/page/a.tsx', "import type {\n  B,\n} from './views/b.tsx';"),
+    ...importsIn('src/page/views/b.tsx', "export * from '../c.ts';"),
+    ...importsIn('src/page/c.ts', "const a = await import('./a.tsx');"),
+  ];
+  const cycle = 'src/page/a.tsx -> src/page/views -> src/page/c.ts -> src/page/a.tsx';
+  equal(firstCycle(siblingEdges(imports)), cycle);
+  ok(all.some(({ from }) => from === 'src/page/main.tsx'));
 });

@@ -4,7 +4,7 @@
  */
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type Job, sourceOf } from './jobs.ts';
-import type { JobResult } from './run-job.ts';
+import type { JobResult } from './outcome.ts';
 import { isOnSimulatedTime, type TestFile, type TestKind } from './test-files.ts';
 
 export const TABLE_PATH = 'tools/test-runner/durations.json';

@@ -1,5 +1,10 @@
 /** What became of each task, and the verdict of a run. */
-import type { JobResult } from './run-job.ts';
+import type { Tally } from './tally-reporter.ts';
+
+export interface JobResult extends Tally {
+  readonly isPassed: boolean;
+  readonly costs: readonly { readonly file: string; readonly cpuMs: number }[];
+}
 
 export type Outcome = Ran | { readonly kind: 'leftOut'; readonly names: readonly string[] };
 

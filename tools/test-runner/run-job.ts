@@ -7,6 +7,7 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { CI_RECORD_VARIABLE } from './ci-record.ts';
 import { type Job, nameOf, sourceOf } from './jobs.ts';
+import type { JobResult } from './outcome.ts';
 import { withSourcePositions } from './source-positions.ts';
 import { METER_TEST, type Tally } from './tally-reporter.ts';
 import { isOnSimulatedTime } from './test-files.ts';
@@ -32,11 +33,6 @@ const NO_TALLY: Tally = {
   failures: [],
   isInconclusive: false,
 };
-
-export interface JobResult extends Tally {
-  readonly isPassed: boolean;
-  readonly costs: readonly { readonly file: string; readonly cpuMs: number }[];
-}
 
 export async function runJob(job: Job): Promise<JobResult> {
   const folder = mkdtempSync('dist/job-');
