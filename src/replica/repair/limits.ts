@@ -45,6 +45,6 @@ export const FIRST_ASK_MS_MAX = 2_000;
 /** The pause between two attempts at a block grows to this. Each reads the block twice, and the node serves meanwhile. */
 export const LIVE_REPAIR_PAUSE_MS_MAX = 10_000;
 /** From then on, the least time between attempts at different blocks. One takes the group about 0.1 s of CPU. */
-export const LASTING_TURN_MS = 2_000;
+export const LASTING_GAP_MS = 2_000;
 /** Blocks that wait for repair: two missing segments of the largest size. */
 export const DAMAGED_BLOCKS_MAX = 4_096;

@@ -14,7 +14,7 @@ import { DamagedEntries } from '../../store/log/log-repairs.ts';
 import { standardStoreRules } from '../../store/log/store-rules.ts';
 import {
   FIRST_ASK_MS_MAX,
-  LASTING_TURN_MS,
+  LASTING_GAP_MS,
   LIVE_REPAIR_PAUSE_MS_MAX,
   READ_WAITS_FOR_REPAIR_MS,
 } from './limits.ts';
@@ -213,7 +213,7 @@ test('damage that no member can supply is never served, is reported once, and is
   assertWhole(logs, own, right);
 });
 
-test('many blocks with lasting damage take turns, and are all repaired soon after the first', async () => {
+test('many blocks with lasting damage are tried round-robin, and are all repaired soon after the first', async () => {
   const segmentCount = 30;
   const logs = await RepairingLogs.opened({ segmentCount: segmentCount + 1, memberCount: 2 });
   const [own, other] = [logs.at(0), logs.at(1)];
@@ -227,13 +227,13 @@ test('many blocks with lasting damage take turns, and are all repaired soon afte
   for (let at = 0; at < segmentCount; at++) logs.flip(own, at * logs.segmentSizeBytes + 5_000);
   await logs.scrub(own);
   assert.equal(own.repair.status.blockCount, segmentCount);
-  const turnCount = 2 * segmentCount;
+  const attemptCount = 2 * segmentCount;
   await logs.clock.advanceSettling(2 * LIVE_REPAIR_PAUSE_MS_MAX);
   askedCount = 0;
-  await logs.clock.advanceSettling(turnCount * LASTING_TURN_MS);
-  assert.ok(askedCount >= segmentCount && askedCount <= turnCount, `${askedCount} attempts`);
+  await logs.clock.advanceSettling(attemptCount * LASTING_GAP_MS);
+  assert.ok(askedCount >= segmentCount && askedCount <= attemptCount, `${askedCount} attempts`);
   other.answer = answer;
-  await logs.clock.advanceSettling(LASTING_TURN_MS);
+  await logs.clock.advanceSettling(LASTING_GAP_MS);
   assertWhole(logs, own, right);
 });
 

@@ -27,7 +27,7 @@ import type { GroupMember } from '../replica.ts';
 import {
   DAMAGED_BLOCKS_MAX,
   FIRST_ASK_MS_MAX,
-  LASTING_TURN_MS,
+  LASTING_GAP_MS,
   LIVE_REPAIR_PAUSE_MS_MAX,
   READ_WAITS_FOR_REPAIR_MS,
   REPAIR_PAUSE_MS_MIN,
@@ -219,13 +219,13 @@ export class LiveRepair {
       this.#onRestartNeeded(new DamagedEntries(new CorruptionError(damage), block));
   }
 
-  /** Blocks with lasting damage take turns. Otherwise a hundred of them would keep every member busy. */
+  /** Blocks with lasting damage are tried round-robin. Otherwise a hundred of them would keep every member busy. */
   #dueAfter(earlierCount: number): number {
     const nowMs = this.#options.clock.monotonicMs();
     const pauseMs = REPAIR_PAUSE_MS_MIN * 2 ** earlierCount;
     if (pauseMs < LIVE_REPAIR_PAUSE_MS_MAX) return nowMs + pauseMs;
-    const turnsMs = [...this.#blocks.values()].map(({ dueAtMs }) => dueAtMs + LASTING_TURN_MS);
-    return Math.max(nowMs + LIVE_REPAIR_PAUSE_MS_MAX, ...turnsMs);
+    const afterOthersMs = [...this.#blocks.values()].map(({ dueAtMs }) => dueAtMs + LASTING_GAP_MS);
+    return Math.max(nowMs + LIVE_REPAIR_PAUSE_MS_MAX, ...afterOthersMs);
   }
 
   /** What helped with one block after a failed attempt may help with the next. */

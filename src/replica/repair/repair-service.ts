@@ -56,7 +56,7 @@ export function repairService(options: RepairServiceOptions): RpcService {
 class RepairSender {
   readonly #options: RepairServiceOptions;
   #openCount = 0;
-  #lastTurn: Promise<void> = Promise.resolve();
+  #lastRead: Promise<void> = Promise.resolve();
   /** The monotonic time from which the rate allows the next answer. */
   #freeAtMs = 0;
 
@@ -78,14 +78,14 @@ class RepairSender {
       );
     }
     this.#openCount += 1;
-    const turn = this.#lastTurn
+    const reading = this.#lastRead
       .then(() => this.#send(read, call))
       .finally(() => {
         this.#openCount -= 1;
       });
     // This method's caller sends an RpcError as the answer, and ends the process for any other error.
-    this.#lastTurn = turn.catch(() => {});
-    return turn;
+    this.#lastRead = reading.catch(() => {});
+    return reading;
   }
 
   async #send(read: RepairRead, call: RpcStream<RepairFrame>): Promise<void> {

@@ -14,15 +14,15 @@ export class DirectReader {
   /** Made when first needed. */
   #memory: Uint8Array | null = null;
   /** Serialises reads, which share one buffer. Never rejects. */
-  #turn: Promise<void> = Promise.resolve();
+  #lastRead: Promise<void> = Promise.resolve();
 
   /**
    * Fills the bytes, up to the end of the file.
    * @returns the filled part; null if direct reads are not supported
    */
   read(path: string, position: number, bytes: Uint8Array): Promise<Uint8Array | null> {
-    const reading = this.#turn.then(() => this.#read(path, position, bytes));
-    this.#turn = reading.then(ignored, ignored);
+    const reading = this.#lastRead.then(() => this.#read(path, position, bytes));
+    this.#lastRead = reading.then(ignored, ignored);
     return reading;
   }
 
