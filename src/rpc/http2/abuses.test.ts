@@ -403,7 +403,7 @@ describe('sizes that lie', () => {
     }
   });
 
-  test('INFLATIONS_MAX: connections take turns, and a cancelled call loses its place', () => {
+  test('INFLATIONS_MAX: connections are served round-robin, and a cancelled call loses its place', () => {
     const running: [string, () => void][] = [];
     const rig = new Rig({
       inflate: (_, bytes, __, done) => running.push([bytes.toString(), () => done(bytes)]),

@@ -211,7 +211,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
     this.#renewWindow();
   }
 
-  turnAway(): void {
+  refuse(): void {
     this.#refuse(STATUS.resourceExhausted, 'Too many large requests are arriving at once');
   }
 

@@ -1,4 +1,4 @@
-/** The queue of a port for compressed messages. Connections take turns, so one of them cannot make the others wait long. */
+/** The queue of a port for compressed messages. Connections are served round-robin, so one of them cannot make the others wait long. */
 import { INFLATIONS_MAX } from './limits.ts';
 
 export interface Inflation {
@@ -7,7 +7,7 @@ export interface Inflation {
 }
 
 export class Inflations {
-  /** By connection, in the order of their turns. */
+  /** By connection, in the order of service. */
   readonly #waiting = new Map<object, Set<Inflation>>();
   #runningCount = 0;
 

@@ -89,7 +89,7 @@ export const OUTPUT_BYTES_MAX = 256 * KIB;
 export const UNSENT_BYTES_MAX = 64 * MIB;
 /** A duplex call with more unsent than this reports that it is backed up. */
 export const BACKED_UP_BYTES = 16 * KIB;
-/** Maximum messages that a port decompresses at once. Connections take turns. */
+/** Maximum messages that a port decompresses at once. Connections are served round-robin. */
 export const INFLATIONS_MAX = 2;
 
 /** From the start of a connection to the client's first SETTINGS. */

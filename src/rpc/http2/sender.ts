@@ -1,6 +1,6 @@
 /**
  * Flow control of answers (RFC 9113, section 6.9). A message that fits the windows and the output goes straight into the
- * connection's buffer. Any other waits in its stream, and the streams then take turns, one frame each.
+ * connection's buffer. Any other waits in its stream, and the streams then are served round-robin, one frame each.
  */
 import type { Allowance } from './allowance.ts';
 import type { FrameWriter } from './frame-writer.ts';
@@ -105,7 +105,7 @@ export class Sender {
 
   #sendFrame(stream: SendingStream, sizeBytes: number): void {
     const { unsent } = stream;
-    invariant(unsent !== null && sizeBytes > 0, 'a stream that takes its turn has bytes and room');
+    invariant(unsent !== null && sizeBytes > 0, 'a stream that is served has bytes and room');
     let at = this.#beginFrame(stream, sizeBytes);
     for (const end = at + sizeBytes; at < end; ) {
       const piece = unsent[0]!;

@@ -132,7 +132,7 @@ test("a stranger's claims take no room from a proxy", () => {
   equal(rig.transport.blockedUploads.held, 0);
 });
 
-test('a link that falls silent refuses no request that waits for its turn', () => {
+test('a link that falls silent refuses no request that waits for its window', () => {
   const rig = new Rig();
   const uploader = new Uploader(rig, 5, 4 * MIB);
   rig.pass(LIMITS.KEEPALIVE_TIME_MS - LIMITS.TICK_MS, false);

@@ -16,7 +16,7 @@ export interface Upload {
   /** The request may now arrive in full. */
   admit(sizeBytes: number): void;
   /** Ends the call. */
-  turnAway(): void;
+  refuse(): void;
 }
 
 export class Uploads {
@@ -74,7 +74,7 @@ export class Uploads {
     this.#admitNext();
     if (this.#isBlocked) this.#blockedMs += TICK_MS;
     if (this.#blockedMs < BLOCKED_MS_MAX) return;
-    for (const upload of [...this.#waiting.keys()].reverse()) upload.turnAway();
+    for (const upload of [...this.#waiting.keys()].reverse()) upload.refuse();
   }
 
   /** One upload is always admitted, so that the connection makes progress. */

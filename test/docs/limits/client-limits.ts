@@ -386,7 +386,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
       [
         'Compressed requests that expand at once',
         count(http2.INFLATIONS_MAX),
-        'connections take turns',
+        'connections are served round-robin',
       ],
       [
         'Connections that are silent or in their TLS handshake',

@@ -41,7 +41,7 @@ export const sendMessage: WriteMethod<SendMessageRequest, SendRequest> = {
   kind: 'SendMessage',
 
   ask({ clients, clock, clientDrain }, request, caller) {
-    clientDrain.turnAway(caller.clientId);
+    clientDrain.refuse(caller.clientId);
     const nowMs = clock.wallMs();
     const messages = request.messages.map((message) => toOutgoingMessage(message, caller, nowMs));
     return { kind: 'send', clientId: clients.senderOf(caller), messages, isGrpc: true };

@@ -39,7 +39,7 @@ function setUp() {
   const send = (clientId: string): boolean => {
     const end = taking.begin(clientId);
     try {
-      taking.turnAway(clientId);
+      taking.refuse(clientId);
       return true;
     } catch (error) {
       if (!(error instanceof StatusError) || error.code !== CODE.haNotAvailable) throw error;
@@ -98,8 +98,8 @@ test('who goes by routes, or is not known, is not turned away', () => {
   node.isLeaving = true;
   equal(send('java'), true);
   equal(send('stranger'), true);
-  doesNotThrow(() => taking.turnAway('consumer'));
-  throws(() => taking.turnAway('node'), StatusError);
+  doesNotThrow(() => taking.refuse('consumer'));
+  throws(() => taking.refuse('node'), StatusError);
 });
 
 test('a departure is over when routes were renewed and nobody was heard for a moment', () => {

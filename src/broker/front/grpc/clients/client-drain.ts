@@ -71,7 +71,7 @@ export class ClientDrain {
   }
 
   /** @throws StatusError to make the client retry the send and stop depending on this node */
-  turnAway(clientId: string): void {
+  refuse(clientId: string): void {
     if (!this.#checkLeaving() || !this.#isNodeProducer(clientId)) return;
     const activity = this.#activityOf(clientId);
     if (activity.turnedAwayIn === this.#departureCount) return;
