@@ -206,7 +206,7 @@ export class ArchiveSimulation {
       writer,
       url: URL,
       archiver: `a${++this.#archiverCount}`,
-      takesTurns: false,
+      needsLease: false,
       ask: (request) => this.#ask(request),
       nodes: async () => this.#it.nodes(),
       limits: LIMITS,

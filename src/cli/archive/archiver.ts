@@ -152,10 +152,10 @@ class Archiver {
         ARCHIVE_POLL_MS,
         () => wanted.includes(name),
         async () => {
-          const hasTurn = await follower.round(this.#activeMs);
+          const hasLease = await follower.round(this.#activeMs);
           this.#standing = follower.standing ?? this.#standing;
-          if (name === wanted[0]) this.#isWriting = hasTurn;
-          return hasTurn ? 'following' : 'standing by for another archiver';
+          if (name === wanted[0]) this.#isWriting = hasLease;
+          return hasLease ? 'following' : 'standing by for another archiver';
         },
       );
       running.set(
@@ -246,7 +246,7 @@ class Archiver {
       writer: this.#writer,
       url: this.#url,
       archiver: this.#id,
-      takesTurns: !this.#isOnce,
+      needsLease: !this.#isOnce,
       ask: (request) =>
         client.askGroup(
           name,

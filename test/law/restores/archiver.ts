@@ -193,7 +193,7 @@ export class Archiver {
       clock,
       url: this.#url,
       archiver: `archiver ${++this.#processCount}`,
-      takesTurns: true,
+      needsLease: true,
       ask: (request) => {
         // It has the name servers of its own cluster.
         if (!this.#isWanted) throw new StoreError('The archiver is stopped');

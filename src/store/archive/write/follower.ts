@@ -25,8 +25,8 @@ export interface FollowerOptions {
   readonly url: string;
   /** Names this process. */
   readonly archiver: string;
-  /** If false, this archiver writes even while another archiver has the turn. */
-  readonly takesTurns: boolean;
+  /** If false, this archiver writes even while another archiver has the lease. */
+  readonly needsLease: boolean;
   readonly ask: (request: ArchiveReportRequest) => Promise<ArchiveStanding>;
   /** The nodes to read from, preferred ones first. */
   readonly nodes: () => Promise<readonly BackupNode[]>;
@@ -69,7 +69,7 @@ export class Follower {
    * Writes what is due.
    *
    * @param provenMs the archive should reach this time, even without new entries: a restore needs all broker groups
-   * @returns false if another archiver has the turn
+   * @returns false if another archiver has the lease
    * @throws ArchiveRefusal, BackupNodeFailure, CorruptionError, StoreError, and what `ask` throws
    */
   async round(provenMs: number): Promise<boolean> {
@@ -93,7 +93,7 @@ export class Follower {
     return true;
   }
 
-  /** Finds the manifest after which the leader's log continues. @returns null if another archiver has the turn */
+  /** Finds the manifest after which the leader's log continues. @returns null if another archiver has the lease */
   async #settle() {
     let standing = await this.#report();
     if (!this.#mayWrite(standing)) {
@@ -133,7 +133,7 @@ export class Follower {
   }
 
   #mayWrite({ turn }: ArchiveStanding): boolean {
-    return turn !== 'other' || !this.#options.takesTurns;
+    return turn !== 'other' || !this.#options.needsLease;
   }
 
   async #load({

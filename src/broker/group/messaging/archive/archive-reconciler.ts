@@ -1,4 +1,4 @@
-/** The leader's side of the archive: records the archive's progress, and gives one archiver its turn (ADR-31). */
+/** The leader's side of the archive: records the archive's progress, and gives one archiver the lease (ADR-31). */
 
 import { CorruptionError } from '../../../../base/errors.ts';
 import { LruCache } from '../../../../base/lru-cache.ts';
@@ -17,14 +17,14 @@ import { type Handlers, read } from '../../core/leader/handlers.ts';
 import { markOf, unarchivedCountOf, unarchivedMsOf } from './archived-end.ts';
 
 /** An archiver reports every second. After this silence, another one takes over. */
-const TURN_MS = 4_000;
+const LEASE_MS = 4_000;
 /** Archives of one broker group that are written at the same time. */
 const URLS_MAX = 16;
 
 export class ArchiveReconciler implements LeaderTask {
   readonly #context: GroupContext;
-  /** Turns only save work. Two archivers that write at once do no harm. */
-  readonly #turns = new LruCache<string, { readonly archiver: string; readonly atMs: number }>(
+  /** Leases only save work. Two archivers that write at once do no harm. */
+  readonly #leases = new LruCache<string, { readonly archiver: string; readonly atMs: number }>(
     URLS_MAX,
   );
   /** null while this node does not lead. */
@@ -40,7 +40,7 @@ export class ArchiveReconciler implements LeaderTask {
 
   stop(): void {
     this.#heardMs = null;
-    this.#turns.clear();
+    this.#leases.clear();
   }
 
   /** null: this node does not lead, or the cluster has no archive. */
@@ -109,7 +109,7 @@ export class ArchiveReconciler implements LeaderTask {
       atMs: time.nowMs(),
       firstIndex: state.logStart.index,
       hasEnd,
-      turn: this.#turnOf(request),
+      turn: this.#leaseOf(request),
       requiredUrl: settings.get('archive'),
       recordedManifest: mark?.manifest ?? '',
       brokerGroups: [...state.rows(brokerGroups).rows()].map(({ brokerGroup: name, heir }) => {
@@ -134,11 +134,11 @@ export class ArchiveReconciler implements LeaderTask {
     }
   }
 
-  #turnOf({ url, archiver }: ArchiveReportRequest): ArchiveStanding['turn'] {
-    const [last, atMs] = [this.#turns.get(url), this.#context.clock.monotonicMs()];
-    const isTaken = last !== undefined && last.archiver !== archiver && atMs - last.atMs < TURN_MS;
+  #leaseOf({ url, archiver }: ArchiveReportRequest): ArchiveStanding['turn'] {
+    const [last, atMs] = [this.#leases.get(url), this.#context.clock.monotonicMs()];
+    const isTaken = last !== undefined && last.archiver !== archiver && atMs - last.atMs < LEASE_MS;
     if (archiver === '' || isTaken) return 'other';
-    this.#turns.set(url, { archiver, atMs });
+    this.#leases.set(url, { archiver, atMs });
     return last?.archiver === archiver ? 'same' : 'new';
   }
 }
