@@ -52,7 +52,7 @@ function Page(): VNode {
     addEventListener(SESSION_CHANGED, refresh);
     return () => removeEventListener(SESSION_CHANGED, refresh);
   }, []);
-  const turn = (): void => {
+  const switchLanguage = (): void => {
     const other = language === 'en' ? 'zh' : 'en';
     keepLanguage(other);
     setLanguage(other);
@@ -67,7 +67,7 @@ function Page(): VNode {
         <button type="button" class="skip" onClick={focusHeadline}>
           {words.common.skip}
         </button>
-        <Side place={place} session={session} onLanguage={turn} />
+        <Side place={place} session={session} onLanguage={switchLanguage} />
         <main>
           {session === null && <Answered live={live}>{() => null}</Answered>}
           {providerOutcome !== null && <ProviderOutcome outcome={providerOutcome} />}

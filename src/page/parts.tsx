@@ -199,7 +199,7 @@ export function Pager({
 }): VNode | null {
   const { common } = useWords();
   const [{ count, from }, shown] = [page, page.rows.length];
-  const onTurn = (next: number): void => stayWith(place, { from: String(Math.max(0, next)) });
+  const onPage = (next: number): void => stayWith(place, { from: String(Math.max(0, next)) });
   if (count === 0) return null;
   const size = 100;
   return (
@@ -207,13 +207,13 @@ export function Pager({
       <span>{common.range(from + 1, from + shown, count)}</span>
       {count > shown && (
         <>
-          <button type="button" disabled={from === 0} onClick={() => onTurn(from - size)}>
+          <button type="button" disabled={from === 0} onClick={() => onPage(from - size)}>
             {common.earlier}
           </button>
           <button
             type="button"
             disabled={from + shown >= count}
-            onClick={() => onTurn(from + shown)}
+            onClick={() => onPage(from + shown)}
           >
             {common.later}
           </button>

@@ -85,7 +85,7 @@ function Counts({
   const words = useWords();
   const { accounting, common, topics } = words;
   const live = useAnswer('account', asks, PERIOD_MS);
-  const turn = (after: string, text: string): VNode => (
+  const pageButton = (after: string, text: string): VNode => (
     <button type="button" onClick={() => stayWith(place, { after })}>
       {text}
     </button>
@@ -113,8 +113,8 @@ function Counts({
               </p>
               {(account.hasMore || asks.after !== undefined) && (
                 <div class="buttons">
-                  {asks.after !== undefined && turn('', accounting.first)}
-                  {account.hasMore && turn(account.groups.at(-1)?.group ?? '', common.later)}
+                  {asks.after !== undefined && pageButton('', accounting.first)}
+                  {account.hasMore && pageButton(account.groups.at(-1)?.group ?? '', common.later)}
                 </div>
               )}
             </section>

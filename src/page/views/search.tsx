@@ -131,7 +131,7 @@ function Pages({ page, place, query }: Props & { readonly page: SearchStep }): V
   const behind = query.cursor ? page.start : null;
   if (ahead === null && behind === null) return null;
   const [newer, older] = query.towards === 'newer' ? [ahead, behind] : [behind, ahead];
-  const turn = (text: string, towards: string, cursor: string | null) => (
+  const pageButton = (text: string, towards: string, cursor: string | null) => (
     <button
       type="button"
       disabled={cursor === null}
@@ -141,11 +141,11 @@ function Pages({ page, place, query }: Props & { readonly page: SearchStep }): V
     </button>
   );
   return (
-    <nav class="pager turns" aria-label={search.pages}>
-      {turn(search.newest, '', newer && '')}
-      {turn(search.newer, 'newer', newer)}
-      {turn(search.older, '', older)}
-      {turn(search.oldest, 'newer', older && '')}
+    <nav class="pager steps" aria-label={search.pages}>
+      {pageButton(search.newest, '', newer && '')}
+      {pageButton(search.newer, 'newer', newer)}
+      {pageButton(search.older, '', older)}
+      {pageButton(search.oldest, 'newer', older && '')}
     </nav>
   );
 }
