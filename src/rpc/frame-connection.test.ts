@@ -177,7 +177,7 @@ test('among waiting connections, one stops within its chunk and goes on there in
   };
   const wire = Object.assign(connect(port, answer), { remoteAddress: '10.0.0.1' });
   const opaques = Array.from({ length: 100 }, (_, at) => at);
-  port.turns.isContended = true;
+  port.scheduler.isContended = true;
   await saying(wire, ...opaques.map((opaque) => request(opaque)));
   let turnCount = 1;
   for (; served.length < opaques.length && turnCount < 100; turnCount++) {

@@ -57,7 +57,7 @@ const REMARK_LENGTH_MAX = 2_000;
 const BODY_SIZE_BYTES_MAX = FRAME_LIMITS.sizeBytesMax - FRAME_LIMITS.headerSizeBytesMax;
 /** What a one-way request counts besides its body. Unlike answers, they go on while reading is paused. */
 const NOTICE_BYTES = 512;
-/** While connections wait for their turn, one reads this much at a time. A whole chunk can be hundreds of requests. */
+/** While connections wait for the scheduler, one reads this much at a time. A whole chunk can be hundreds of requests. */
 const SLICE_BYTES = 4_096;
 const OPAQUE_MAX = 2 ** 31 - 1;
 
@@ -88,7 +88,7 @@ export class FrameConnection implements FrameHolder {
     stream.on('error', () => {});
     stream.once('close', () => {
       this.#dropInput();
-      if (takesTurns(stream)) options.port.turns.runInTurn(options.onClose);
+      if (isScheduled(stream)) options.port.scheduler.runUnlessLate(options.onClose);
       else options.onClose();
     });
   }
@@ -179,12 +179,13 @@ export class FrameConnection implements FrameHolder {
   }
 
   #onData(chunk: Buffer): void {
-    const { clock, turns } = this.#options.port;
+    const { clock, scheduler } = this.#options.port;
     const stream = this.#stream;
-    const sliceBytes = turns.isContended ? SLICE_BYTES : chunk.length;
+    const sliceBytes = scheduler.isContended ? SLICE_BYTES : chunk.length;
     for (let at = 0; at < chunk.length && !stream.destroyed; at += sliceBytes) {
       const rest = at === 0 ? chunk : chunk.subarray(at);
-      if (takesTurns(stream) && turns.defers(stream, rest, clock.monotonicMs(), this.user)) return;
+      if (isScheduled(stream) && scheduler.defers(stream, rest, clock.monotonicMs(), this.user))
+        return;
       this.#read(rest.length <= sliceBytes ? rest : rest.subarray(0, sliceBytes));
     }
   }
@@ -318,7 +319,7 @@ export class FrameConnection implements FrameHolder {
 }
 
 /** Only sockets are served ahead of the timers. */
-function takesTurns(stream: Duplex): boolean {
+function isScheduled(stream: Duplex): boolean {
   return 'remoteAddress' in stream;
 }
 

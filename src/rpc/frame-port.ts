@@ -2,7 +2,7 @@
 import { type Bound, type ByteHolder, largestHolders, Shares } from '../base/shares.ts';
 import type { Clock } from '../io/clock.ts';
 import { FRAME_LIMITS, FRAME_SHARES } from '../protocol/remoting/limits.ts';
-import { InputTurns } from './input-turns.ts';
+import { InputScheduler } from './input-scheduler.ts';
 
 /** A connection, with the bytes of its incomplete frame. */
 export interface FrameHolder extends ByteHolder {
@@ -12,7 +12,7 @@ export interface FrameHolder extends ByteHolder {
 
 export class FramePort {
   readonly clock: Clock;
-  readonly turns: InputTurns;
+  readonly scheduler: InputScheduler;
   readonly requests: Shares;
   readonly bytes: Shares;
   readonly #unfinished = new Set<FrameHolder>();
@@ -25,7 +25,7 @@ export class FramePort {
     unfinishedBytesMax: number = FRAME_LIMITS.unfinishedBytesMax,
   ) {
     this.clock = clock;
-    this.turns = new InputTurns(clock);
+    this.scheduler = new InputScheduler(clock);
     this.requests = new Shares(bounds.requests);
     this.bytes = new Shares(bounds.bytes);
     this.#unfinishedBytesMax = unfinishedBytesMax;

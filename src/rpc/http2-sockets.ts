@@ -8,7 +8,7 @@ import type { Connection, Wire } from './http2/connection.ts';
 import { TICK_MS } from './http2/limits.ts';
 import type { Service } from './http2/service.ts';
 import { Transport } from './http2/transport.ts';
-import { InputTurns } from './input-turns.ts';
+import { InputScheduler } from './input-scheduler.ts';
 
 /**
  * A closed connection keeps reading for this long, or this much. Closing a socket with unread bytes resets it, and the
@@ -35,7 +35,7 @@ export type Parting = 'broken' | 'inOrder' | 'afterOneCall';
 interface Host {
   readonly clock: Clock;
   readonly transport: Transport;
-  readonly turns: InputTurns;
+  readonly scheduler: InputScheduler;
   readonly onClosure: ClosureListener;
   schedule(wire: SocketWire): void;
 }
@@ -48,8 +48,8 @@ export class Http2Sockets {
   #isDraining = false;
 
   constructor(service: Service, clock: Clock, onClosure: ClosureListener) {
-    const [transport, turns] = [new Transport(service), new InputTurns(clock)];
-    this.#host = { clock, onClosure, transport, turns, schedule: this.#schedule };
+    const [transport, scheduler] = [new Transport(service), new InputScheduler(clock)];
+    this.#host = { clock, onClosure, transport, scheduler, schedule: this.#schedule };
   }
 
   /** @param socket plain or decrypted. @param peer `ip:port` */
@@ -124,13 +124,13 @@ class SocketWire implements Wire {
     socket.on('end', () => {
       const { hasServedOneCall, isClosed } = this.#connection;
       if (!isClosed) this.parting = hasServedOneCall ? 'afterOneCall' : 'inOrder';
-      host.turns.runInTurn(() => this.#connection.close());
+      host.scheduler.runUnlessLate(() => this.#connection.close());
     });
     socket.on('error', () => {
       this.parting = 'broken';
       socket.destroy();
     });
-    socket.on('close', () => host.turns.runInTurn(() => this.destroy()));
+    socket.on('close', () => host.scheduler.runUnlessLate(() => this.destroy()));
     socket.resume();
   }
 
@@ -186,7 +186,7 @@ class SocketWire implements Wire {
   #receive(chunk: Buffer): void {
     const { allowance, isClosed } = this.#connection;
     const nowMs = this.#host.clock.monotonicMs();
-    if (this.#host.turns.defers(this.#socket, chunk, nowMs, this.#connection.user)) return;
+    if (this.#host.scheduler.defers(this.#socket, chunk, nowMs, this.#connection.user)) return;
     if (isClosed) this.#lingeredBytes += chunk.length;
     if (this.#lingeredBytes > LINGER_BYTES_MAX && !this.#isDraining) this.destroy();
     const isSliced = this.#isWasteful && chunk.length > SLICE_BYTES;

@@ -2,17 +2,17 @@ import { deepEqual, ok } from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
 import { ManualClock, settled } from '../../test/memory/manual-clock.ts';
-import { InputTurns, TIMERS_LATE_MS_MAX } from './input-turns.ts';
+import { InputScheduler, TIMERS_LATE_MS_MAX } from './input-scheduler.ts';
 
 /** Each chunk takes `workMs` of a thread that runs its timers only when the input pauses. */
 async function turnsOf(workMs: number, streamCount: number, otherAt = -1): Promise<string[][]> {
   const clock = new ManualClock();
-  const turns = new InputTurns(clock);
+  const scheduler = new InputScheduler(clock);
   const served: string[][] = [[]];
   let nowMs = 0;
   for (let at = 0; at < streamCount; at++) {
     const stream = new PassThrough().on('data', (chunk: Buffer) => {
-      if (turns.defers(stream, chunk, nowMs, at === otherAt ? 'other' : 'user')) return;
+      if (scheduler.defers(stream, chunk, nowMs, at === otherAt ? 'other' : 'user')) return;
       served.at(-1)?.push(chunk.toString());
       nowMs += workMs;
     });
@@ -40,11 +40,11 @@ test('quick input never waits', async () => {
 
 test('the ends of many connections let the timers run between them', () => {
   const clock = new ManualClock();
-  const turns = new InputTurns(clock);
+  const scheduler = new InputScheduler(clock);
   const events: string[] = [];
   clock.setTimer(1, () => events.push('heartbeat'));
   for (const name of ['a', 'b', 'c']) {
-    turns.runInTurn(() => {
+    scheduler.runUnlessLate(() => {
       events.push(name);
       clock.jump(2 * TIMERS_LATE_MS_MAX);
     });

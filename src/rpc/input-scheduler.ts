@@ -9,13 +9,13 @@ const PERIOD_MS = 10;
 /** Input waits once a timer has been due for this long. */
 export const TIMERS_LATE_MS_MAX = 20;
 
-export class InputTurns {
+export class InputScheduler {
   /** Input had to wait in the last turn. */
   isContended = false;
   readonly #clock: Clock;
   #timer: Timer | null = null;
   #lateAtMs = 0;
-  /** By user, oldest first. Users take turns, and so do the connections of each. */
+  /** By user, oldest first. Users are served round-robin, and so are the connections of each. */
   #waiting = new Map<string, Set<Duplex>>();
 
   constructor(clock: Clock) {
@@ -32,9 +32,9 @@ export class InputTurns {
   }
 
   /** For the end of a connection, which cancels thousands of calls. A client can end all its connections at once. */
-  runInTurn(work: () => void): void {
+  runUnlessLate(work: () => void): void {
     if (!this.#isLate(this.#clock.monotonicMs())) work();
-    else this.#clock.setTimer(PERIOD_MS, () => this.runInTurn(work));
+    else this.#clock.setTimer(PERIOD_MS, () => this.runUnlessLate(work));
   }
 
   #isLate(nowMs: number): boolean {
