@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { CorruptionError, FatalError } from '../../src/base/errors.ts';
 import { NodeId } from '../../src/base/units.ts';
+import { rewindsUnknown } from '../../src/broker/group/messaging/pull/reused-offsets.ts';
 import { type BackupNode, BackupNodeFailure } from '../../src/protocol/nodes/backup.ts';
 import { BACKUP_LEASE_MS } from '../../src/replica/backup/limits.ts';
 import { readManifest, verifyBackup } from '../../src/store/offline/backup/verify-backup.ts';
@@ -42,6 +43,7 @@ async function assertRestored(
   assert.deepEqual(liveDumpOf(node.kv), rows);
   const { paused, drained } = node.replica.state.admin;
   assert.deepEqual([paused, drained], [['deletion'], []]);
+  assert.ok(rewindsUnknown(node.replica.state), 'a backup of level 1 marks its reused offsets');
 }
 
 test('law: whatever the group did, and whenever it was backed up, the restored state is the state it had, row by row', async () => {

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FatalError } from '../../src/base/errors.ts';
 import { LogIndex, type NodeId } from '../../src/base/units.ts';
+import { rewindsUnknown } from '../../src/broker/group/messaging/pull/reused-offsets.ts';
 import type { ProposeOutcome } from '../../src/replica/replica.ts';
+import { recoveryNote } from '../../src/store/offline/disaster-recovery/membership-entries.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
 import { type Command, encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { liveDumpOf } from '../store/rows.ts';
@@ -56,6 +58,19 @@ async function assertSame(group: ReplicaGroup): Promise<void> {
   });
   for (const view of views) assert.deepEqual(view, views[0]);
 }
+
+test('a recovery marks the reused offsets of a log of level 1, and lowers no level', async () => {
+  const group = await ReplicaGroup.started({ size: 1 });
+  const { replica } = await group.leader();
+  const recover = () =>
+    group.outcomeOf(replica.propose({ records: recoveryNote(0).payload, messageRecordAt: [] }));
+  await recover();
+  assert.deepEqual([replica.state.featureLevel, rewindsUnknown(replica.state)], [6, true]);
+  await group.outcomeOf(replica.propose({ records: raise(7), messageRecordAt: [] }));
+  await recover();
+  assert.equal(replica.state.featureLevel, 7);
+  await group.stopAll();
+});
 
 test('a leader proposes nothing above the feature level of its group', async () => {
   const { group, propose } = await mixedGroup();

@@ -97,7 +97,6 @@ export class RestoredGroup {
       onEvent: (event) => peerEvents.push(event),
     });
     const replica = await startReplica({
-      servedLevelMin: 1,
       identity,
       members: founders,
       addresses,

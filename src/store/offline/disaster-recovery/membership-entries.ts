@@ -5,6 +5,7 @@
  */
 import { crc32 } from '../../../base/crc32.ts';
 import { advance, LogIndex, type Term } from '../../../base/units.ts';
+import { SERVED_LEVEL_MIN } from '../../../protocol/level-of.ts';
 import { encodeEntry, headerCrcOf } from '../../../protocol/log/entry-codec.ts';
 import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
 import { type EntryDesc, placeEntry, skipSegmentHeader } from '../../../raft/entry.ts';
@@ -12,6 +13,7 @@ import type { Membership } from '../../../raft/membership.ts';
 import type { StoredEntry, Tip } from '../../log/commit-log.ts';
 import { encodeCommandRecord } from '../../state/features/commands.ts';
 import { OFFLINE_ACTION } from '../../state/features/consumers/restore-points.ts';
+import type { AuditLine } from '../../state/tables/admin/formats.ts';
 
 export interface MembershipAppend {
   /** The last existing entry; everything up to it counts as committed. */
@@ -27,7 +29,7 @@ export function membershipEntries(append: MembershipAppend): readonly StoredEntr
   return entriesBehind(append, [recoveryNote(append.atMs), { type: 'config', payload }]);
 }
 
-/** The audit line from which the state learns that offsets may be reused (restore-points.ts). It needs only feature level 1. */
+/** The audit line from which the state learns that offsets may be reused (restore-points.ts). */
 export function recoveryNote(atMs: number): AppendedPayload {
   const line = {
     atMs,
@@ -38,8 +40,18 @@ export function recoveryNote(atMs: number): AppendedPayload {
     configIndex: LogIndex(0),
     details: 'the group goes on from one directory',
   };
-  const payload = encodeCommandRecord({ kind: 'admin', line, deed: { kind: 'note' } });
-  return { type: 'data', payload };
+  const note = encodeCommandRecord({ kind: 'admin', line, deed: { kind: 'note' } });
+  return { type: 'data', payload: Buffer.concat([raiseBefore(line), note]) };
+}
+
+/**
+ * The record that precedes the audit line of a restore or a recovery. At an old feature level that line would mark no
+ * reused offsets, and pull consumers could skip messages. Above the served level the record has no effect.
+ */
+export function raiseBefore(marker: AuditLine): Uint8Array {
+  const line = { ...marker, action: `features finalize ${SERVED_LEVEL_MIN}`, details: '' };
+  const deed = { kind: 'setFeatureLevel', level: SERVED_LEVEL_MIN } as const;
+  return encodeCommandRecord({ kind: 'admin', line, deed });
 }
 
 export interface AppendedPayload {

@@ -31,7 +31,7 @@ import { pauseOperation } from '../../state/tables/admin/admin-table.ts';
 import { BackupPaths, partOf, snapshotName } from '../backup/backup-paths.ts';
 import { type VerifyOptions, verifyBackup } from '../backup/verify-backup.ts';
 import type { WalkedPiece } from '../backup/verify-log.ts';
-import { entriesBehind, tipAfter } from '../disaster-recovery/membership-entries.ts';
+import { entriesBehind, raiseBefore, tipAfter } from '../disaster-recovery/membership-entries.ts';
 import type { RestoredMember, RestorePlan } from './restore-plan.ts';
 import { RestoredLog } from './restored-log.ts';
 
@@ -119,20 +119,21 @@ export async function restoreBackup(options: RestoreOptions): Promise<LogIndex> 
  * restores agree.
  */
 function pauseRecords({ manifest, paused }: RestorePlan): Uint8Array {
+  const marker = {
+    atMs: Date.parse(manifest.takenAt),
+    actor: 'restore',
+    action: OFFLINE_ACTION.restore,
+    phase: 'done',
+    planHash: '',
+    configIndex: manifest.membership.index,
+    details: '',
+  };
   const records = PAUSES.map((pause) => {
     const isPaused = paused.includes(pause);
-    const line = {
-      atMs: Date.parse(manifest.takenAt),
-      actor: 'restore',
-      action: OFFLINE_ACTION.restore,
-      phase: 'done',
-      planHash: '',
-      configIndex: manifest.membership.index,
-      details: `${pause} ${isPaused ? 'paused' : 'not paused'}`,
-    };
+    const line = { ...marker, details: `${pause} ${isPaused ? 'paused' : 'not paused'}` };
     return encodeCommandRecord({ kind: 'admin', line, deed: pauseOperation(pause, isPaused) });
   });
-  return Buffer.concat(records);
+  return Buffer.concat([raiseBefore(marker), ...records]);
 }
 
 function tipBehind(tip: Tip, { desc, bytes }: StoredEntry): Tip {
