@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { BROKER_GROUP_NAME, BROKER_GROUP_NAME_RULE } from '../base/broker-group-name.ts';
 import { CLUSTER_ID, CLUSTER_ID_RULE } from '../base/cluster-name.ts';
 import { GIB, KIB } from '../base/sizes.ts';
+import { SERVED_LEVEL_MIN } from '../protocol/level-of.ts';
 import { parseHostAddress } from '../protocol/message/host-address.ts';
 import { NAME_SERVER_COUNT_MAX } from '../protocol/name-server-list.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../raft/entry.ts';
@@ -289,8 +290,12 @@ const table = {
     }),
     standard: 'auto',
     help: 'highest feature level to enable automatically',
-    more: 'The leader raises the level once all members have supported it for ten minutes. Older versions can then no longer take part. To raise it manually, set this to the current level and use `mq-raft cluster features --finalize LEVEL`.',
-    example: '1',
+    more: `A new broker group starts at this level. In an upgraded one, the leader raises the level once all members have supported it for ten minutes. Older versions can then no longer take part. To raise it manually, set this to the current level and use \`mq-raft cluster features --finalize LEVEL\`. A value below ${SERVED_LEVEL_MIN} counts as ${SERVED_LEVEL_MIN}.`,
+    example: String(SERVED_LEVEL_MIN),
+    noteOn: (level) =>
+      level !== 'auto' && level < SERVED_LEVEL_MIN
+        ? `feature-level ${level} counts as ${SERVED_LEVEL_MIN}, the lowest that this version serves`
+        : null,
   }),
   supervised,
   'log-level': logLevel,

@@ -146,6 +146,15 @@ test('an obsolete setting is accepted from each source, with one note', () => {
   match(settled(file).notes.join('\n'), new RegExp(`^\\S+:\\d+: ${said}$`));
 });
 
+test('a feature level that is no longer served is accepted, with one note', () => {
+  const notesAt = (level: string) =>
+    settled(FILE, { variables: { MQ_RAFT_BROKER_FEATURE_LEVEL: level } }).notes;
+  deepEqual(['auto', '6', '7'].flatMap(notesAt), []);
+  deepEqual(notesAt('1'), [
+    'MQ_RAFT_BROKER_FEATURE_LEVEL: feature-level 1 counts as 6, the lowest that this version serves',
+  ]);
+});
+
 test('a variable that is no setting is a note; those of Kubernetes are nobody’s mistake', () => {
   const variables = {
     MQ_RAFT_BROKER_GRCP: 'x',

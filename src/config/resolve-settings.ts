@@ -63,6 +63,8 @@ export function settle<Table extends SettingTable>(
       values[key] = assessed[0]?.value;
       origins.set(key, counting.origin);
       notes.push(...pathNotes(key, line, counting));
+      const note = line.noteOn?.(values[key]) ?? null;
+      if (note !== null) notes.push(`${counting.where}: ${note}`);
       if (line.isObsolete)
         notes.push(`${counting.where}: ${key} is no longer needed, and has no effect`);
     } else if (line.standard === undefined) {

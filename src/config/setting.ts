@@ -34,6 +34,8 @@ export interface Setting<Schema extends z.ZodType = z.ZodType> {
   readonly isOfCluster?: true;
   /** The setting is accepted because a release had it. Giving it causes a warning. */
   readonly isObsolete?: true;
+  /** A warning about a valid value; null if there is none. */
+  noteOn?(value: z.output<Schema>): string | null;
 }
 
 export type SettingTable = Readonly<Record<string, Setting>>;
