@@ -10,7 +10,6 @@ import {
   MEMBER_COUNT_MAX,
   type Member,
   type Membership,
-  type MembershipStep,
   type SiteKind,
   type SitePolicy,
   type StatedLoss,
@@ -27,13 +26,6 @@ export const SITE_NAME_RULE = '1 to 64 letters, digits, "_" or "-"';
 export function usesSites({ members, outgoing, learners, ...rest }: Membership): boolean {
   const isDemoting = learners.some((id) => outgoing.includes(id));
   return (rest.policy ?? rest.incarnation) !== undefined || members.some(isSited) || isDemoting;
-}
-
-/** Whether the step could make a membership that uses sites. */
-export function isAboutSites(step: MembershipStep): boolean {
-  return 'member' in step
-    ? isSited(step.member)
-    : step.kind === 'demote' || step.kind === 'setPolicy';
 }
 
 /** The highest index that two sites of every set have reached; null: the membership has no such rule. */

@@ -41,7 +41,7 @@ export class Building {
     return sinceMs >= BACKLOG_AGE_MS_MIN && this.#isFarBehind;
   }
 
-  /** Leader only: whether the peer is building. Versions before 0.4.0 never report it. */
+  /** Leader only: whether the peer is building. */
   isPeer(nodeId: NodeId): boolean {
     return this.#peers.get(nodeId) === true;
   }

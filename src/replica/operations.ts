@@ -4,7 +4,6 @@
  */
 
 import type { LogIndex, NodeId } from '../base/units.ts';
-import { LEVEL_OF } from '../protocol/level-of.ts';
 import type {
   ChangeResult,
   FailOverResult,
@@ -12,8 +11,7 @@ import type {
   Input,
   TransferResult,
 } from '../raft/effects.ts';
-import type { Membership, MembershipStep } from '../raft/membership.ts';
-import { isAboutSites, usesSites } from '../raft/sites.ts';
+import type { MembershipStep } from '../raft/membership.ts';
 import type { ChangeOutcome, FenceOutcome, ForceOutcome, TransferOutcome } from './replica.ts';
 
 export class Operations {
@@ -103,19 +101,6 @@ export class Operations {
       waiting.clear();
     }
   }
-}
-
-/** The refusal of steps that a member of an older release could not read; null if there are none. */
-export function refusalBelowLevel(
-  steps: readonly MembershipStep[],
-  current: Membership,
-  featureLevel: number,
-): ChangeOutcome | null {
-  // A membership that uses sites proves the level, even where the entry that raised it is not applied yet.
-  const step = steps.find(isAboutSites);
-  if (step === undefined || featureLevel >= LEVEL_OF.sites || usesSites(current)) return null;
-  const reason = `sites require feature level ${LEVEL_OF.sites}; the broker group is at ${featureLevel}`;
-  return { kind: 'refused', problems: [{ kind: 'invalidStep', step, reason }] };
 }
 
 const CLOSED = { kind: 'refused', why: 'closed' } as const;

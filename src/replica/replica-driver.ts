@@ -26,7 +26,7 @@ import { BackupSource } from './backup/backup-source.ts';
 import { DiskWatchdog } from './disk-watchdog.ts';
 import { LeadershipGate } from './leadership-gate.ts';
 import { OUTCOME_WAIT_MS, TICK_MS } from './limits.ts';
-import { Operations, refusalBelowLevel } from './operations.ts';
+import { Operations } from './operations.ts';
 import { MemberStoreIds } from './peers/member-store-ids.ts';
 import { PeerRefusals, refusalsBy } from './peers/peer-refusals.ts';
 import { requireCurrent } from './peers/supersession.ts';
@@ -268,9 +268,7 @@ export class ReplicaDriver implements RunningReplica {
     steps: readonly MembershipStep[],
     ifMembershipIndex: LogIndex,
   ): Promise<ChangeOutcome> {
-    const { membership } = this.#core.status().membership;
-    const refusal = refusalBelowLevel(steps, membership, this.state.featureLevel);
-    return refusal ? Promise.resolve(refusal) : this.#operations.change(steps, ifMembershipIndex);
+    return this.#operations.change(steps, ifMembershipIndex);
   }
 
   fence(incarnation: number): Promise<FenceOutcome> {

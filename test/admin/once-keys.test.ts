@@ -1,7 +1,6 @@
 /** The keys of a topic with a period are known to whichever node comes to lead. */
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { outgoing, TOPIC } from '../broker/broker-fixture.ts';
 import { keyed, OTHER } from '../broker/once-scene.ts';
 import { addressOf, n } from './admin-group.ts';
@@ -9,13 +8,9 @@ import { openStandbyScene, type StandbyScene, WEST } from './standby-scene.ts';
 
 /** Stores a key before each change. After it, all keys so far must be known, whoever sends them. */
 async function expectKeysAcross(
-  { close, group, serve }: StandbyScene,
+  { close, serve }: StandbyScene,
   ...changes: readonly (() => Promise<void>)[]
 ): Promise<void> {
-  await group.until(
-    'the level',
-    () => (group.serving?.replica.state.featureLevel ?? 0) >= LEVEL_OF.once,
-  );
   const settings = { queueCount: 1, messageTypes: [], onceMs: 3_600_000 };
   await serve({ kind: 'topicChange', topic: TOPIC, mayCreate: true, ...settings });
   let sendCount = 0;

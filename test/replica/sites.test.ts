@@ -39,31 +39,6 @@ function lift(group: ReplicaGroup, { replica }: RunningNode) {
   return group.outcomeOf(replica.changeMembership([LIFT], replica.status().membership.index));
 }
 
-test('below feature level 3, no change about sites reaches the log', async () => {
-  const group = await ReplicaGroup.started();
-  await group.pinned();
-  const leader = await group.leader();
-  const { membership, lastIndex } = leader.replica.status();
-  const member = membersOf(leader)[0]!; // there are three
-  const steps: readonly MembershipStep[] = [
-    { kind: 'describe', member: { ...member, zone: 'a' } },
-    {
-      kind: 'addLearner',
-      member: { ...member, nodeId: NodeId('n4'), storeUuid: null, isStandby: true },
-    },
-    { kind: 'demote', nodeId: member.nodeId },
-    { kind: 'setPolicy', policy: { survives: 'node' } },
-  ];
-  for (const step of steps) {
-    const outcome = await group.outcomeOf(
-      leader.replica.changeMembership([step], membership.index),
-    );
-    assert.match(JSON.stringify(outcome), /sites require feature level 3/);
-  }
-  assert.equal(leader.replica.status().lastIndex, lastIndex);
-  await group.stopAll();
-});
-
 test('without its second site a leader refuses sends, and the lifting commits those that were open', async () => {
   const group = await groupAtLevel3();
   await group.kill(await splitInTwo(group));

@@ -15,7 +15,7 @@ import { readBootstrapRecord } from '../../store/log/startup/founding-file.ts';
 import { readKeyFile } from '../process/key-watcher.ts';
 import { type DevPlan, isFounder } from './plan.ts';
 
-/** A new group first raises its feature level and pins its stores. */
+/** A new group first elects a leader and pins its stores. */
 const ADD_TIMEOUT_MS = 60_000;
 const ADD_PAUSE_MS = 100;
 

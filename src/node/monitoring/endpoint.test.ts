@@ -258,6 +258,16 @@ test('a healthy node is live and ready', async (t) => {
   }
 });
 
+test('a node below the served feature level is live, but not ready', async (t) => {
+  const { node, get } = await setUp(t);
+  node.awaitsMigration = () => true;
+  equal((await get('/livez')).status, 200);
+  equal(
+    await (await get('/readyz')).text(),
+    '[-] serving: the node has not reached feature level 6 yet\nfailed\n',
+  );
+});
+
 test('a task is in the metrics and beside the checks, and changes no verdict', async (t) => {
   const { node, get } = await setUp(t);
   const task = { kind: 'catch-up', unit: 'entries', done: 30, total: 120, perSecond: 10 };

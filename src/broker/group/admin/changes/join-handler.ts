@@ -7,7 +7,6 @@
 import { unreachable } from '../../../../base/assert.ts';
 import { AdminError, type JoinGrant, type JoinRequest } from '../../../../protocol/admin/admin.ts';
 import { worded } from '../../../../protocol/failures/reasons.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { hasKeysOf, securityText, shortfallOf } from '../../../../protocol/requests/security.ts';
 import {
   contradicts,
@@ -150,8 +149,7 @@ export class JoinHandler {
   async #pin(request: JoinRequest): Promise<void> {
     const { replica, observer } = this.#options;
     const { nodeId, storeUuid } = request;
-    const location =
-      replica.state.featureLevel < LEVEL_OF.sites ? {} : locationOf(this.#placeOf(request));
+    const location = locationOf(this.#placeOf(request));
     for (let tries = 0; tries < PIN_TRIES_MAX; tries++) {
       observer.requireLeadership();
       const { index, membership } = replica.status().membership;

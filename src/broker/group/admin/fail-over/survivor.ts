@@ -94,7 +94,6 @@ function standingOf({ replica, settings, state }: Context): NodeStanding {
   };
 }
 
-/** A recorded region also proves that every member has the feature level of incarnations. */
 function portFor(
   { replica }: Context,
   port: SurvivorPort | undefined,

@@ -7,7 +7,6 @@ import type { AdminChange } from '../../../../protocol/admin/admin.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import type { NodeHealth } from '../../../../protocol/admin/admin-report.ts';
 import { joined, verbatim, type Worded, worded } from '../../../../protocol/failures/reasons.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   ASPECTS,
   inForce,
@@ -57,11 +56,6 @@ export function requireChecks(change: RequireChange, view: GroupView): readonly 
   const [before, after] = [view.required ?? NOTHING_REQUIRED, requirementAfter(change, view)];
   const lowered = ASPECTS.filter((aspect) => isStricter(aspect, before, after));
   const checks = [
-    check('featureLevel', view.featureLevel >= LEVEL_OF.requirement, {
-      observed: worded('levelInForce', { level: view.featureLevel }),
-      limit: worded('level', { level: LEVEL_OF.requirement }),
-      remedy: worded('finishUpgrade'),
-    }),
     check('notLowered', lowered.length === 0 || change.mayLower, {
       observed:
         lowered.length === 0

@@ -16,7 +16,6 @@ import {
   type Worded,
   worded,
 } from '../../../../protocol/failures/reasons.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   contradicts,
   isLocated,
@@ -67,11 +66,6 @@ export function siteChangeChecks(
 ): readonly Check[] {
   const after = membershipAfter(change, view.membership);
   return [
-    check('featureLevel', view.featureLevel >= LEVEL_OF.sites, {
-      observed: worded('levelInForce', { level: view.featureLevel }),
-      limit: worded('level', { level: LEVEL_OF.sites }),
-      remedy: worded('finishUpgrade'),
-    }),
     ...settledChecks(view, false),
     ...survivalChecks(after, view.membership, options),
     ...ruleChecks(after, isWellIn(view)),

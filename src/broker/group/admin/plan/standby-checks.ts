@@ -3,7 +3,6 @@
 import type { AdminChange } from '../../../../protocol/admin/admin.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import { namesOr, worded } from '../../../../protocol/failures/reasons.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { isVoter } from '../../../../raft/membership.ts';
 import { SITE_NAME } from '../../../../raft/sites.ts';
 import { standbysOf } from '../../../../raft/standbys.ts';
@@ -20,11 +19,6 @@ export function locationChecks(newcomer: Newcomer, view: GroupView): readonly Ch
   if (names.length === 0 && !isStandby) return [];
   const isValid = names.every((name) => SITE_NAME.test(name));
   return [
-    check('featureLevel', view.featureLevel >= LEVEL_OF.sites, {
-      observed: worded('levelInForce', { level: view.featureLevel }),
-      limit: worded('needsLevelForSites', { level: LEVEL_OF.sites }),
-      remedy: worded('upgradeAllFirst'),
-    }),
     check('locationValid', isValid, {
       observed: isValid ? namesOr(names, 'noLocation') : worded('siteNameInvalid'),
       limit: worded('siteNameRule'),

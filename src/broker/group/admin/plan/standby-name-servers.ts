@@ -10,7 +10,7 @@ import { regionsOfNameServer } from '../../../../protocol/name-server-list.ts';
 import type { Member } from '../../../../raft/membership.ts';
 import { checkOf } from './check-builder.ts';
 
-/** One check for each region that has standbys. Members of older versions do not report their name servers. */
+/** One check for each region that has standbys. */
 export function standbyNameServerChecks(
   members: readonly Member[],
   healths: readonly NodeHealth[],

@@ -7,7 +7,6 @@
 
 import type { Clock } from '../../../../io/clock.ts';
 import { hasReason, type Worded, worded } from '../../../../protocol/failures/reasons.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { holderName } from '../../../../protocol/requests/certificates.ts';
 import { incarnationOf } from '../../../../raft/incarnation.ts';
 import type { Replica } from '../../../../replica/replica.ts';
@@ -44,13 +43,11 @@ export class CertificateReconciler implements RepeatedTask {
   }
 
   delayMs(): number {
-    const isOn = this.#options.replica.state.featureLevel >= LEVEL_OF.revocation;
-    return isOn && !this.#hasAllMembers() ? CERTIFICATES.newcomerPollMs : CERTIFICATES.pollMs;
+    return this.#hasAllMembers() ? CERTIFICATES.pollMs : CERTIFICATES.newcomerPollMs;
   }
 
   async run(): Promise<void> {
     const { brokerGroups, clock, replica } = this.#options;
-    if (replica.state.featureLevel < LEVEL_OF.revocation) return;
     await this.#recordMembers();
     const recorded = memberCertificates(replica.state.tables);
     const goneAtMs = new Map<string, number>();

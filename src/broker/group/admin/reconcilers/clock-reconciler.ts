@@ -1,6 +1,6 @@
 /**
- * Every node reads the other members' clocks and passes them to its LeaderTime. It uses the health request, which every
- * release answers, unless the times in the followers' questions and the leader's answers agree (leader-contact.ts).
+ * Every node reads the other members' clocks and passes them to its LeaderTime. It uses the health request,
+ * unless the times in the followers' questions and the leader's answers agree (leader-contact.ts).
  * Clocks never enter consensus.
  */
 import { PhysicalOffset } from '../../../../base/units.ts';

@@ -5,7 +5,6 @@
 
 import type { NodeId } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   contradicts,
   type Location,
@@ -34,7 +33,6 @@ export function keepLocations(options: LocationReconcilerOptions): LeaderTimer {
   return new LeaderTimer(replica, clock, {
     delayMs: () => LOCATION_POLL_MS,
     run: async () => {
-      if (replica.state.featureLevel < LEVEL_OF.sites) return;
       await askNewStarts(options, askedBoots);
       await record(options);
     },

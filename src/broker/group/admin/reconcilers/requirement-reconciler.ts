@@ -5,7 +5,6 @@
  */
 
 import type { Clock } from '../../../../io/clock.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   REQUIRABLE,
   type Requirement,
@@ -49,7 +48,7 @@ export function keepRequirement({
     delayMs: () => ((missing() ?? wanted()) === null ? null : REQUIREMENT_POLL_MS),
     run: async () => {
       const required = missing() ?? wanted();
-      if (required === null || replica.state.featureLevel < LEVEL_OF.requirement) return;
+      if (required === null) return;
       await run({
         kind: 'require',
         accessMode: REQUIRABLE.accessMode.find((each) => each === required.accessMode),

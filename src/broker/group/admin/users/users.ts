@@ -16,7 +16,6 @@ import { createToken, TOKEN_VALIDITY_MS_MAX } from '../../../../protocol/securit
 import { parseAddressRange } from '../../../../protocol/security/address-range.ts';
 import type { KeyRing } from '../../../../protocol/security/key-ring.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
-import { oldSecrets } from '../../../../store/state/tables/access/access-forms.ts';
 import type { AccessRule, User } from '../../../../store/state/tables/access/access-table.ts';
 import { authorize } from '../../../common/authorize.ts';
 import type {
@@ -212,9 +211,6 @@ export class Users {
   }
 
   #checkKeeping(user: User, keepOldMs: number, atMs: number): void {
-    if (this.#context.state.featureLevel < oldSecrets.since) {
-      throw brokerError('oldSecretLevel', { level: oldSecrets.since });
-    }
     if (keepOldMs > TOKEN_VALIDITY_MS_MAX) {
       throw brokerError('oldSecretValidity');
     }
