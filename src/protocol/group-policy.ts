@@ -1,6 +1,3 @@
-/** The retry delays of a consumer group, in the forms of requests, of the state and of RocketMQ. */
-import { LEVEL_OF } from './level-of.ts';
-
 export const RETRY_LIMITS = {
   /** A shorter delay would be a busy loop in the consumer. */
   delayMsMin: 10,
@@ -73,20 +70,6 @@ export function delaysProblem({
   if (isInRange && delaysMs.every((ms) => ms >= firstMs && ms <= lastMs)) return null;
   const order = delaysMs.length === 0 ? 'must not decrease, and ' : '';
   return `The delays go from ${firstMs} to ${lastMs} ms. They ${order}must be from ${delayMsMin} to ${delayMsMax} ms.`;
-}
-
-/** The feature level that these settings of a consumer group need; 0 if none of them is in use. */
-export function levelOfGroup({
-  delaysMs = [],
-  isPaused,
-  isWildcard,
-}: {
-  readonly delaysMs?: readonly number[] | undefined;
-  readonly isPaused?: boolean | undefined;
-  readonly isWildcard?: boolean | undefined;
-}): number {
-  if (delaysMs.length > 0 || isWildcard === true) return LEVEL_OF.groupOptions;
-  return isPaused === true ? LEVEL_OF.groupPause : 0;
 }
 
 /** RocketMQ's `groupRetryPolicy`. */

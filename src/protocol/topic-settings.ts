@@ -34,7 +34,7 @@ interface Declaration {
   readonly option: string;
   /** The field's number in `topicChange` and in a topic's description. Numbers from 200 are reserved for these settings. */
   readonly fieldNumber: number;
-  /** The feature level that every broker group must have before the setting is turned on. */
+  /** The feature level of the field in `topicChange`. It is part of the wire tag of that request. */
   readonly since: number;
   /** What lowering it or turning it off discards. Applying a file, or an edit on the page, then asks for confirmation. */
   readonly loss: string;

@@ -8,6 +8,7 @@ import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { signedBy } from '../../src/broker/front/access/actor.ts';
 import { type AccountSource, readAccount, readLosses } from '../../src/client/cluster-account.ts';
 import { QUEUE_OFFSETS_PER_INCARNATION } from '../../src/protocol/fork-offsets.ts';
+import { SERVED_LEVEL_MIN } from '../../src/protocol/level-of.ts';
 import { ACCOUNT_LIMITS, dayOf } from '../../src/protocol/requests/account.ts';
 import { KEY_USER } from '../../src/protocol/security/signature.ts';
 import { sumOf } from '../store/account-audit.ts';
@@ -15,6 +16,7 @@ import { booksOf, HOUR_MS, nonZero, openBooks } from './books-scene.ts';
 import { GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 import { failOver } from './fork-scene.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
+import { deliverOld } from './old-records.ts';
 import { PullingMember } from './pulling-member.ts';
 
 const handlesOf = (messages: readonly { readonly handle: string }[]) =>
@@ -209,14 +211,13 @@ test('a deletion records the backlog that it takes, and what follows it begins a
 });
 
 test('the counting begins with the upgrade, and says so', async (t) => {
-  const { account, ack, clock, counts, receive, replica, sendMany } = await openBooks(t, {
+  const { account, ack, clock, counts, replica, sendMany } = await openBooks(t, {
     featureLevel: 2,
   });
   await sendMany(4);
-  const [first, second] = await receive({ batchSize: 2 });
-  await ack(first!.handle);
-  await rejects(account(), /does not count messages yet/);
-  await replica.raiseLevel(3, clock.wallMs());
+  const [first, second] = await deliverOld({ clock, replica }, 2);
+  await first!.acknowledge();
+  await replica.raiseLevel(SERVED_LEVEL_MIN, clock.wallMs());
   await ack(second!.handle);
   deepEqual(await counts(), { stored: 3, before: 1, acknowledged: 1, waiting: 2 });
   const { groups, notes } = await account();

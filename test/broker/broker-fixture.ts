@@ -86,7 +86,6 @@ export async function openBroker(
     readonly clusterId?: string;
     readonly brokerGroups?: () => BrokerGroups;
     readonly joinsCatalogue?: boolean;
-    readonly raisesLevel?: boolean;
     readonly diskRoom?: () => RoomReport;
     readonly onSubscriptionEvent?: (event: SubscriptionEvent) => void;
     readonly onTransactionParked?: (parked: TransactionParked) => void;
@@ -101,7 +100,7 @@ export async function openBroker(
     /** The other nodes, as its front sees them. */
     readonly frontNodes?: OtherNodes;
     readonly gate?: Partial<AccessGateOptions>;
-    /** In force in the group; the highest by default. */
+    /** The highest by default. Below `SERVED_LEVEL_MIN` a test only stores old state, and then raises the level. */
     readonly featureLevel?: number;
     /** It was a standby that had these entries, and leads in this term. */
     readonly survives?: { readonly entries: readonly CommittedEntry[]; readonly term: Term };
@@ -154,7 +153,7 @@ export async function openBroker(
   );
   for (const entry of options.survives?.entries ?? []) replica.follow(entry);
   replica.lead(options.survives?.term);
-  await replica.raiseLevel(options.featureLevel ?? replica.state.featureLevelMax);
+  await replica.raiseLevel(options.featureLevel);
   const fixture: Fixture = {
     access,
     accessEvents,

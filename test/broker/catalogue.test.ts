@@ -1,6 +1,8 @@
 /** Broker groups find one catalogue and copy it. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import type { BrokerRequest } from '../../src/broker/common/broker-api.ts';
 import { ask } from '../../src/broker/common/broker-api.ts';
 import { itemOf } from '../../src/broker/group/topology/catalogue/items.ts';
 import { catalogueHeadOf } from '../../src/store/state/features/catalogue/tables.ts';
@@ -11,7 +13,6 @@ import { TOPIC } from './broker-fixture.ts';
 import { type BrokerGroup, Groups, openGroups } from './groups-fixture.ts';
 
 const JOINING = { joinsCatalogue: true };
-const STARTING = { ...JOINING, raisesLevel: true, featureLevel: 0 };
 const SETTLE_MS = 6_000;
 const CREATE = { kind: 'topicChange', topic: TOPIC, mayCreate: true, messageTypes: [] } as const;
 const SET = { ...CREATE, mayCreate: false } as const;
@@ -139,20 +140,19 @@ test('a new group serves nothing before it has the catalogue', async (t) => {
   equal((await d.send({})).length, 1);
 });
 
-test('a new group creates nothing while a group is silent, although another has only just started', async (t) => {
+test('a new group creates nothing while a group is silent', async (t) => {
   const groups = new Groups();
   const a = await groups.add(t, 'broker-a', JOINING);
   await a.call(CREATE);
   a.isSilent = true;
   const b = await groups.add(t, 'broker-b', JOINING);
-  const c = await groups.add(t, 'broker-c', STARTING);
+  const c = await groups.add(t, 'broker-c', JOINING);
   for (const group of [b, c]) {
     await rejects(group.call(CREATE), /broker-a does not answer/);
     await rejects(group.send({}), /broker-a does not answer/);
     equal(group.replica.state.topicCount(), 0);
   }
   a.isSilent = false;
-  await c.replica.raiseLevel(c.replica.state.featureLevelMax);
   await groups.clock.advanceSettling(SETTLE_MS);
   await c.call(CREATE);
   equal((await c.send({})).length, 1);
@@ -166,20 +166,6 @@ test('a second group that is asked for a topic at once still gets the users of t
   await Promise.all([b.call(CREATE), groups.clock.advanceSettling(SETTLE_MS)]);
   deepEqual(itemIn(b, 'user shop'), itemIn(a, 'user shop'));
   deepEqual(await differencesOf(b), {});
-});
-
-test('a new group waits for its first feature level, and then takes the catalogue', async (t) => {
-  const { groups, a, settle } = await aCluster(t);
-  await a.call({ ...CREATE, queueCount: 2 });
-  const d = await groups.add(t, 'broker-d', STARTING);
-  await Promise.all([rejects(d.call(CREATE), /Some of its nodes have not started/), settle()]);
-  equal(d.replica.state.topicCount(), 0);
-  const created = d.call(CREATE);
-  await d.replica.raiseLevel(d.replica.state.featureLevelMax);
-  await Promise.all([created, settle()]);
-  deepEqual(itemIn(d, `topic ${TOPIC}`), itemIn(a, `topic ${TOPIC}`));
-  const older = await groups.add(t, 'broker-e', { ...STARTING, featureLevel: 2 });
-  ok((await older.call(CREATE)).created, 'a group that stays below the catalogue serves alone');
 });
 
 test('a topic that is deleted and created again while a group is cut off begins empty there', async (t) => {
@@ -299,18 +285,24 @@ test('a catalogue with another history is noticed, and deletes nothing', async (
 });
 
 test('groups that have served keep what differs until it is settled', async (t) => {
-  const { groups, a, b, c } = await openGroups(t, { ...JOINING, featureLevel: 2 });
-  await a.call({ ...CREATE, maxRetentionMs: 1_000 });
-  await b.call({ ...CREATE, minRetentionMs: 9_000 });
-  await a.call(SHOP);
-  await b.call({ ...SHOP, secret: 'secret-0002' });
-  for (const group of [a, b]) await group.call({ ...SHOP, user: 'both' });
-  await a.call({ ...SHOP, user: 'only-a' });
-  await b.call({ ...SHOP, user: 'only-b' });
-  for (const group of [a, b]) await group.replica.raiseLevel(3);
-  await groups.clock.advanceSettling(SETTLE_MS);
-  equal(headOf(b), null);
-  await c.replica.raiseLevel(3);
+  const groups = new Groups();
+  const servedAlone = async (name: string, ...changes: readonly BrokerRequest[]) => {
+    const alone = await new Groups().add(t, name);
+    for (const change of changes) await alone.call(change);
+    return groups.add(t, name, { ...JOINING, log: alone.replica.applied });
+  };
+  const both = { ...SHOP, user: 'both' };
+  const a = await servedAlone('broker-a', { ...CREATE, maxRetentionMs: 1_000 }, SHOP, both, {
+    ...SHOP,
+    user: 'only-a',
+  });
+  const b = await servedAlone(
+    'broker-b',
+    { ...CREATE, minRetentionMs: 9_000 },
+    { ...SHOP, secret: 'secret-0002' },
+    both,
+    { ...SHOP, user: 'only-b' },
+  );
   await groups.clock.advanceSettling(SETTLE_MS);
   const key = `topic ${TOPIC}`;
   deepEqual(await differencesOf(b), {

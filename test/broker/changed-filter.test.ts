@@ -234,7 +234,7 @@ async function openRelay(t: TestContext) {
     return leader.ownGateway.answer(call, signal);
   };
   const given = { ...leader, gateway: withOverrides(leader.ownGateway, { answer }) };
-  const scene = await openFollowerScene(undefined, null, given);
+  const scene = await openFollowerScene(null, given);
   const gateway = loneGateway(scene.gateway, { ...scene, broker: scene.follower });
   t.after(() => gateway.close());
   const holdUp = () => {

@@ -59,13 +59,6 @@ test('message.type binds all but classic producers, until the operator sets the 
   }
 });
 
-test('below feature level 3 a type is refused, and the rest works', async (t) => {
-  const { putTopic, replica } = await start(t, { featureLevel: 2 });
-  match((await putTopic('+message.type=FIFO')).remark ?? '', /Not yet/);
-  equal(replica.state.topic(TOPIC), null);
-  equal((await putTopic('+message.type=MIXED')).code, CODE.success);
-});
-
 test('a list of topics has attributes too', async (t) => {
   const { client, described } = await start(t);
   const attributes = {

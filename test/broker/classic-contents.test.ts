@@ -88,8 +88,7 @@ const STORED: readonly (readonly [string, Properties])[] = [
 
 for (const [what, properties] of STORED) {
   test(`a message with ${what} is delivered, found, retried, buried and replayed`, async (t) => {
-    // Level 2: nothing here needs more than a replica of 0.2.0 knows.
-    const { client, clock, grpc, replica, serve } = await start(t, { featureLevel: 2 });
+    const { client, clock, grpc, replica, serve } = await start(t);
     const sent = await send(client, properties);
     equal(sent.code, CODE.success, sent.remark ?? '');
     const first = only(await classicPull(client));

@@ -58,18 +58,16 @@ test('the broker divides queues as the strategy of the client would', async (t) 
   }
 });
 
-for (const featureLevel of [4, 5]) {
-  test(`at feature level ${featureLevel}, a name with a machine room ${featureLevel < 5 ? 'does not join' : 'joins'}`, async (t) => {
-    const groups = new Groups();
-    const names = ['broker-a', 'east@b', 'west@c'];
-    for (const name of names) {
-      await groups.add(t, name, { joinsCatalogue: true, featureLevel });
-      await groups.clock.advanceSettling(6_000);
-    }
-    const listed = names.filter((name) => groups.all[0]!.replica.state.listedGroup(name) !== null);
-    deepEqual(listed, featureLevel < 5 ? ['broker-a'] : names);
-  });
-}
+test('a name with a machine room joins', async (t) => {
+  const groups = new Groups();
+  const names = ['broker-a', 'east@b', 'west@c'];
+  for (const name of names) {
+    await groups.add(t, name, { joinsCatalogue: true });
+    await groups.clock.advanceSettling(6_000);
+  }
+  const listed = names.filter((name) => groups.all[0]!.replica.state.listedGroup(name) !== null);
+  deepEqual(listed, names);
+});
 
 test('a producer is the same sender through a broker group with a machine room', () => {
   equal(senderOf(clientIdVia('shop', 'east@b')), `${senderOf('shop')}@east@b`);

@@ -1,8 +1,11 @@
 /** POP as clients of RocketMQ 4 and 5 ask for it at the classic port, request by request. */
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { viewOf } from '../../src/base/bytes.ts';
+import { QueueOffset } from '../../src/base/units.ts';
+import { handleOfAttempt } from '../../src/broker/common/receipt-handle.ts';
 import {
   decodeMessageRecord,
   type StoredMessage,
@@ -15,6 +18,7 @@ import type { Frame } from '../../src/protocol/remoting/frame.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { type ClassicClient, numberIn, openClassic, openClassicAt } from './classic-client.ts';
 import { aCluster, moveTo } from './move-scene.ts';
+import { deliverOld } from './old-records.ts';
 import { PullingMember } from './pulling-member.ts';
 
 const INVISIBLE_MS = 30_000;
@@ -160,17 +164,17 @@ for (const [name, reopen] of Object.entries(REOPENINGS)) {
   }
 }
 
-for (const featureLevel of [3, 4]) {
-  test(`a handle of level ${featureLevel} is good after the level has risen`, async (t) => {
-    const { client, clock, replica, send } = await start(t, { featureLevel });
-    await send({ messageId: 'a' });
-    const old = named(messagesIn(await pop(client))[0]!);
-    await replica.raiseLevel(replica.state.featureLevelMax);
-    equal((await client.ask(REQUEST.ackMessage, old)).code, CODE.success);
-    await clock.advanceSettling(INVISIBLE_MS);
-    equal((await pop(client)).code, CODE.popNotFound);
-  });
-}
+test('the classic handle of a delivery from before the migration is refused, and the message comes again', async (t) => {
+  const { ack, client, clock, replica, send } = await start(t, { featureLevel: 3 });
+  await send({ messageId: 'a' });
+  await deliverOld({ clock, replica }, 1, INVISIBLE_MS);
+  await replica.raiseLevel();
+  const place = { group: GROUP, topic: TOPIC, queueId: 0, queueOffset: QueueOffset(0) };
+  deepEqual(await ack(handleOfAttempt(place, 1)), ['staleHandle']);
+  await clock.advanceSettling(INVISIBLE_MS);
+  const again = named(messagesIn(await pop(client))[0]!);
+  equal((await client.ask(REQUEST.ackMessage, again)).code, CODE.success);
+});
 
 test('a member moves the end of its time, and the name that it makes then is good', async (t) => {
   const { client, clock, replica, send } = await start(t);

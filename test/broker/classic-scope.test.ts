@@ -34,9 +34,6 @@ const putGroup = (retryMaxTimes: number): Request => [
 ];
 /** The catalogue's group first, in the middle and last. */
 const ORDERS = ['abc', 'cab', 'bca'];
-/** Level 5 keeps overrides in the catalogue. */
-const atEachLevel = (cases: readonly string[]) =>
-  [4, 5].flatMap((level) => cases.map((each) => [level, each] as const));
 
 async function openTools(t: TestContext, settings: Parameters<typeof aCluster>[1] = {}) {
   const scene = await aCluster(t, settings);
@@ -127,11 +124,9 @@ test('deleting a fixed topic at its home leaves the queue that has moved, and is
   deepEqual(stored(), [1, 0, 0]);
 });
 
-for (const [featureLevel, order] of atEachLevel(ORDERS)) {
-  test(`level ${featureLevel}: a tool that asks the brokers in the order ${order} acts on the cluster`, async (t) => {
-    const { a, b, c, closed, create, differences, each, fill, stored, tool } = await openTools(t, {
-      featureLevel,
-    });
+for (const order of ORDERS) {
+  test(`a tool that asks the brokers in the order ${order} acts on the cluster`, async (t) => {
+    const { a, b, c, closed, create, differences, each, fill, stored, tool } = await openTools(t);
     await tool(order, putTopic(1));
     await tool(order, putGroup(2));
     deepEqual([stored(), closed()], [[0, 0, 0], []]);
@@ -152,11 +147,11 @@ for (const [featureLevel, order] of atEachLevel(ORDERS)) {
   });
 }
 
-for (const [featureLevel, letter] of atEachLevel(['a', 'b'])) {
+for (const letter of ['a', 'b']) {
   const only = <T>(here: T, others: T) => [...'abc'].map((at) => (at === letter ? here : others));
 
-  test(`level ${featureLevel}: a topic that is created or changed in broker-${letter} stays as it is in the others`, async (t) => {
-    const { closed, differences, each, tool } = await openTools(t, { featureLevel });
+  test(`a topic that is created or changed in broker-${letter} stays as it is in the others`, async (t) => {
+    const { closed, differences, each, tool } = await openTools(t);
     await tool(letter, putTopic(1));
     deepEqual(closed(), [...'abc'.replace(letter, '')]);
     await tool('abc', putTopic(1));
@@ -169,8 +164,8 @@ for (const [featureLevel, letter] of atEachLevel(['a', 'b'])) {
     deepEqual(differences(), []);
   });
 
-  test(`level ${featureLevel}: a consumer group that is changed or deleted in broker-${letter} stays in the others`, async (t) => {
-    const { a, b, c, consume, create, each, fill, tool } = await openTools(t, { featureLevel });
+  test(`a consumer group that is changed or deleted in broker-${letter} stays in the others`, async (t) => {
+    const { a, b, c, consume, create, each, fill, tool } = await openTools(t);
     await create(1, false);
     await fill(a, b, c);
     for (const group of [a, b, c]) equal(await consume(group), 1);
@@ -189,20 +184,6 @@ for (const [featureLevel, letter] of atEachLevel(['a', 'b'])) {
     );
   });
 }
-
-test('level 4: nothing is deleted or changed while a group that it could reach is silent', async (t) => {
-  const { a, askAt, c, create, differences, each, fill, run, stored } = await openTools(t, {
-    featureLevel: 4,
-  });
-  await create(1, false);
-  await fill(a);
-  c.isSilent = true;
-  for (const request of [DELETE_TOPIC, putTopic(1, 4)])
-    equal((await askAt('a', request)).code, CODE.serviceNotAvailable);
-  await run(500);
-  const permissions = each((state) => state.topic(TOPIC)?.permission);
-  deepEqual([stored(), permissions, differences()], [[1, 0, 0], [6, 6, 6], []]);
-});
 
 test('a deletion whose caller was told of a failure takes no later message', async (t) => {
   const { askAt, b, create, fill, groups, run, stored } = await openTools(t);
@@ -246,11 +227,9 @@ test('a follower, to which the relay name points, deletes nothing', async (t) =>
   equal(replica.state.topicsOf(GROUP).length, 1);
 });
 
-for (const [featureLevel, order] of atEachLevel(ORDERS)) {
-  test(`level ${featureLevel}: a tool pauses a consumer group one broker at a time, in the order ${order}`, async (t) => {
-    const { ask, create, differences, each, fill, groups, run, tool } = await openTools(t, {
-      featureLevel,
-    });
+for (const order of ORDERS) {
+  test(`a tool pauses a consumer group one broker at a time, in the order ${order}`, async (t) => {
+    const { ask, create, differences, each, fill, groups, run, tool } = await openTools(t);
     const pause: Request = [
       REQUEST.putGroup,
       {},

@@ -61,12 +61,9 @@ for (const [way, receive] of Object.entries({ pulled: classicPull, popped: pop }
   });
 }
 
-test('a committed message has no mark while a node of the group may take it for a half message', async (t) => {
-  const { a, decide, replica, send } = await openTwoNodes(t, { featureLevel: 3 });
+test('a committed message keeps its mark', async (t) => {
+  const { a, decide, send } = await openTwoNodes(t);
   await decide(a.client, await send(a.client, 0, WAITS['a transaction']()), 'commit');
-  const markOf = async () =>
-    decodeMessageRecords((await classicPull(a.client)).body)[0]?.properties.get('TRAN_MSG');
-  equal(await markOf(), undefined);
-  await replica.raiseLevel(4);
-  equal(await markOf(), 'true');
+  const [committed] = decodeMessageRecords((await classicPull(a.client)).body);
+  equal(committed?.properties.get('TRAN_MSG'), 'true');
 });

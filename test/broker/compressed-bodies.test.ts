@@ -263,7 +263,6 @@ test('lists for operators have every message within the size of one answer, and 
   for (const messages of lists) {
     equal(messages.length, 20);
     ok(bodyBytesOf(messages) <= ANSWER_BYTES_MAX);
-    equal(messages[0]?.bodyEncoding, 'identity');
     ok(messages.every((message) => PLAIN.equals(expandedBody(message))));
   }
 });

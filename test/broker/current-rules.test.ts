@@ -52,16 +52,10 @@ const secretOf = (user: string) => `the secret of ${user}`;
 
 async function openScene(
   mode: 'enforce' | 'off' = 'enforce',
-  featureLevel?: number,
   given?: Fixture,
   silenceMsMax?: number,
 ) {
-  const scene = await openFollowerScene(
-    featureLevel,
-    new KeyRing([CLUSTER_KEYS]),
-    given,
-    silenceMsMax,
-  );
+  const scene = await openFollowerScene(new KeyRing([CLUSTER_KEYS]), given, silenceMsMax);
   const { clock, follower, gateway, leader, replica } = scene;
   const copy = new StateCopy();
   const batching = loneGateway(gateway, { broker: follower, clock, replica });
@@ -121,7 +115,7 @@ async function openScene(
 
 suite('a follower that lags', () => {
   test('trusts a newer copy of the catalogue only when it has the rules that came with it', async (t) => {
-    const scene = await openScene('enforce', undefined, undefined, STALE_MS);
+    const scene = await openScene('enforce', undefined, STALE_MS);
     const { catchUp, clock, follower, leader, pass, remove } = scene;
     const { freshness } = leader.broker;
     const answerTo = freshness.answerTo.bind(freshness);
@@ -141,26 +135,6 @@ suite('a follower that lags', () => {
     equal(isTrusted(), true);
   });
 
-  test('takes no proof from the status of a leader that it has mistaken for an old one', async (t) => {
-    const scene = await openScene('enforce', undefined, undefined, STALE_MS);
-    const { clock, follower, leader, pass, replica, state } = scene;
-    const { freshness } = leader.broker;
-    const answerTo = freshness.answerTo.bind(freshness);
-    t.mock.method(freshness, 'answerTo', (request: PositionRequest) => ({
-      ...answerTo(request),
-      catalogueAgeMs: 2 ** 40,
-    }));
-    await pass(STALE_MS);
-    // An empty state is at feature level 1, as that of a node that joins.
-    state.switchTo((await MemoryReplica.open()).state);
-    await pass(FRESHNESS.confirmPeriodMs);
-    state.switchTo(replica.state);
-    await pass(FRESHNESS.confirmPeriodMs);
-    const { catalogueUntilMs, untilMs } = follower.freshness;
-    const areCurrent = [untilMs, catalogueUntilMs].map((ms) => ms > clock.monotonicMs());
-    deepEqual(areCurrent, [true, false]);
-  });
-
   test('decides for as long as only messages are missing, and is not caught up', async () => {
     const { ask, follower, leader, pass } = await openScene();
     equal(follower.freshness.contact.isCaughtUp, true);
@@ -170,20 +144,18 @@ suite('a follower that lags', () => {
     deepEqual([follower.freshness.isStale, follower.freshness.contact.isCaughtUp], [false, false]);
   });
 
-  for (const featureLevel of [2, undefined]) {
-    test(`stops deciding within the bound of a change, at level ${featureLevel ?? 'max'}`, async () => {
-      const { add, ask, catchUp, follower, pass } = await openScene('enforce', featureLevel);
-      await add('bob');
-      await pass(FRESHNESS.staleMsMax);
-      for (const request of [DESCRIBE, STATUS, pullAt(0)])
-        match(await ask('alice', request), TRY_AGAIN);
-      equal(follower.freshness.isStale, true);
-      catchUp();
-      equal(await ask('alice', DESCRIBE), 'topic');
-      await pass(FRESHNESS.confirmPeriodMs);
-      equal(follower.freshness.isStale, false);
-    });
-  }
+  test('stops deciding within the bound of a change', async () => {
+    const { add, ask, catchUp, follower, pass } = await openScene();
+    await add('bob');
+    await pass(FRESHNESS.staleMsMax);
+    for (const request of [DESCRIBE, STATUS, pullAt(0)])
+      match(await ask('alice', request), TRY_AGAIN);
+    equal(follower.freshness.isStale, true);
+    catchUp();
+    equal(await ask('alice', DESCRIBE), 'topic');
+    await pass(FRESHNESS.confirmPeriodMs);
+    equal(follower.freshness.isStale, false);
+  });
 
   test('is left out of the routes of all nodes', async () => {
     const { add, catchUp, gateway, leader, pass } = await openScene();
@@ -476,11 +448,7 @@ suite('a broker group that follows the catalogue', () => {
   test('does not deny a secret that only the catalogue has yet, and does deny a wrong one', async (t) => {
     const { groups, run } = await aCluster(t);
     const [a, b] = [groups.named('broker-a'), groups.named('broker-b')];
-    const { ask, begin, catchUp, follower, pass, settled } = await openScene(
-      'enforce',
-      undefined,
-      b,
-    );
+    const { ask, begin, catchUp, follower, pass, settled } = await openScene('enforce', b);
     t.after(() => follower.close());
     const change = { kind: 'userChange', user: 'bob', mayCreate: true, isSuper: true } as const;
     await finished(groups, a.call({ ...change, secret: 'the former secret of bob' }));

@@ -28,8 +28,8 @@ const QUEUE = { group: GROUP, topic: TOPIC, queueId: 0 };
 const FIND = { kind: 'messageFind', topic: TOPIC, countMax: 9, allowsFollower: true } as const;
 
 /** The consumer has made its first pull at the leader, and the follower has everything. */
-async function withBacklog(featureLevel?: number): Promise<FollowerScene> {
-  const scene = await openFollowerScene(featureLevel);
+async function withBacklog(): Promise<FollowerScene> {
+  const scene = await openFollowerScene();
   await sendNumbered(scene.leader, COUNT);
   await scene.leader.serve(pullAt(0), 'pulled');
   scene.catchUp();
@@ -55,15 +55,10 @@ test('a consumer is sent to a follower while it is far behind, and back when it 
   deepEqual(follower.counters.followerReads, { confirmed: 9, unconfirmed: 0 });
 });
 
-test('no consumer is sent away while a follower is silent, or below feature level 3', async () => {
+test('no consumer is sent away while a follower is silent', async () => {
   const { leader } = await withBacklog();
   leader.replica.connected.delete(NodeId('n3'));
   equal((await leader.serve(pullAt(0), 'pulled')).nextPullAt, 'same');
-  const old = await withBacklog(2);
-  equal((await old.call(pullAt(2))).nextPullAt, undefined);
-  deepEqual(old.asked, ['pull']);
-  await old.loseLeader();
-  await rejects(old.call(pullAt(4)), { code: 'timeout' });
 });
 
 test('`same` keeps a consumer at a slave only if the previous answer sent it there', () => {
@@ -141,7 +136,7 @@ test('a follower that has missed the deletion of a fixed topic moves nobody to t
   await create(1);
   for (const messageId of ['old0', 'old1']) await send(a, { messageId });
   equal(await carryOut(moveTo('broker-b')), null);
-  const { call } = await openFollowerScene(undefined, null, b);
+  const { call } = await openFollowerScene(null, b);
   const nextOffset = async () => (await call(pullAt(1, { epoch: 1 }))).nextOffset;
   equal(await nextOffset(), 2);
   await ask({ kind: 'topicDelete', topic: TOPIC });

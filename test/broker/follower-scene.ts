@@ -31,17 +31,11 @@ const CALL_MS = 3_000;
 export type FollowerScene = Awaited<ReturnType<typeof openFollowerScene>>;
 
 export async function openFollowerScene(
-  featureLevel?: number,
   keys: KeyRing | null = null,
   given?: Fixture & { readonly gateway?: Gateway },
   catalogueSilenceMsMax = Number.POSITIVE_INFINITY,
 ) {
-  const leader =
-    given ??
-    (await openBroker({
-      followerReads: SETTINGS,
-      ...(featureLevel && { featureLevel }),
-    }));
+  const leader = given ?? (await openBroker({ followerReads: SETTINGS }));
   const { clock } = leader;
   const replica = await MemoryReplica.open();
   leader.replica.addresses.set(NodeId('n3'), { raft: 'follower', grpc: '', http: '' });

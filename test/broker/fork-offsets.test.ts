@@ -7,7 +7,6 @@ import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import type { OutgoingMessage, PullRequest } from '../../src/broker/common/broker-api.ts';
 import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { QUEUE_OFFSETS_PER_INCARNATION as JUMP } from '../../src/protocol/fork-offsets.ts';
-import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { messageCountIn } from '../../src/protocol/requests/fixed-queues.ts';
@@ -26,20 +25,20 @@ import { failOver } from './fork-scene.ts';
 
 const QUEUE = { group: GROUP, topic: TOPIC, queueId: 0 };
 
-async function open(t: TestContext, featureLevel?: number): Promise<Fixture> {
-  const site = await openBroker(featureLevel === undefined ? {} : { featureLevel });
+async function open(t: TestContext): Promise<Fixture> {
+  const site = await openBroker();
   t.after(() => site.broker.close());
   return site;
 }
 
-async function openMain(t: TestContext, featureLevel?: number): Promise<Fixture> {
-  const site = await open(t, featureLevel);
+async function openMain(t: TestContext): Promise<Fixture> {
+  const site = await open(t);
   await site.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
   return site;
 }
 
 async function standbyOf(t: TestContext, old: Fixture, lastIndex: number, incarnation = 1) {
-  const site = await open(t, old.replica.state.featureLevel);
+  const site = await open(t);
   failOver(old, site, lastIndex, incarnation);
   return site;
 }
@@ -298,19 +297,17 @@ test('the number of a lost dead letter replays nothing, and lists go across the 
   deepEqual(ids(await site.receive()), ['b', 'c']);
 });
 
-for (const featureLevel of [LEVEL_OF.vouchedRenewal - 1, LEVEL_OF.vouchedRenewal]) {
-  test(`level ${featureLevel}: a push delivery from before the failover is not renewed, because its acknowledgement may be lost`, async (t) => {
-    const main = await openMain(t, featureLevel);
-    await main.send(...named('a'));
-    await main.receive({ autoRenew: true });
-    const site = await standbyOf(t, main, end(main));
-    await site.send(...named('b'));
-    const held = await site.receive({ autoRenew: true });
-    deepEqual(ids(held), ['b']);
-    await vouchFor(site, [held[0]!.handle], 100_000);
-    deepEqual(ids(await site.receive({ clientId: 'c2' })), ['a']);
-  });
-}
+test('a push delivery from before the failover is not renewed, because its acknowledgement may be lost', async (t) => {
+  const main = await openMain(t);
+  await main.send(...named('a'));
+  await main.receive({ autoRenew: true });
+  const site = await standbyOf(t, main, end(main));
+  await site.send(...named('b'));
+  const held = await site.receive({ autoRenew: true });
+  deepEqual(ids(held), ['b']);
+  await vouchFor(site, [held[0]!.handle], 100_000);
+  deepEqual(ids(await site.receive({ clientId: 'c2' })), ['a']);
+});
 
 test('the latest messages are counted back across two jumps', async (t) => {
   let site = await openMain(t);

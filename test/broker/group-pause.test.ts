@@ -100,13 +100,6 @@ test('a pause outlasts other changes of the group, and ends with its deletion', 
   deepEqual(await receive(), []);
 });
 
-test('below feature level 4 a pause is refused whole, and a resume succeeds', async () => {
-  const fixture = await withTopic({ featureLevel: 3 });
-  await rejects(setPaused(fixture, true), /not yet|feature level/i);
-  equal(fixture.replica.state.group(GROUP), null);
-  equal((await setPaused(fixture, false)).created, true);
-});
-
 test('the command line pauses, shows and resumes a group', async () => {
   const fixture = await withTopic();
   const run = async (...args: string[]) => (await runAt(fixture, 'group', ...args)).stdout;

@@ -1,16 +1,22 @@
 /** Every id that a producer or consumer is given finds its message. */
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { LogIndex, PhysicalOffset } from '../../src/base/units.ts';
+import { concatBytes } from '../../src/base/bytes.ts';
+import { LogIndex, PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import type { OutgoingMessage, SendReceipt } from '../../src/broker/common/broker-api.ts';
 import { placeId } from '../../src/broker/front/classic/place-id.ts';
+import { deliveredAt } from '../../src/broker/group/core/messages/hold-records.ts';
+import { findMessageAt } from '../../src/broker/group/core/messages/message-reader.ts';
 import {
   decodeMessageRecord,
   decodeMessageRecords,
+  encodeMessageRecord,
   messageIdOf,
   PHYSICAL_OFFSET_AT,
 } from '../../src/protocol/message/message-record.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { openClassicAt } from './classic-client.ts';
 import { type BrokerGroup, Groups } from './groups-fixture.ts';
@@ -20,21 +26,19 @@ const RETENTION_MS = 60_000;
 const DELAY_MS = 10 * RETENTION_MS;
 
 /** A fixed queue in `broker-a`, and a classic tool that asks there. */
-async function open(t: TestContext, featureLevel?: number) {
+async function open(t: TestContext) {
   const segments = [{ firstIndex: LogIndex(1), physicalOffset: PhysicalOffset(0) }];
   const groups = new Groups();
   const { clock } = groups;
-  const level = featureLevel !== undefined && { featureLevel };
   const a: BrokerGroup = await groups.add(t, 'broker-a', {
-    ...level,
     retention: { ageMsMax: RETENTION_MS, sizeBytesMax: null },
     retentionBounds: () => {
       const { appliedIndex, endOffset } = a.replica.status();
       return { segments, endOffset, removableBefore: appliedIndex };
     },
   });
-  const b = await groups.add(t, 'broker-b', { ...level });
-  const c = await groups.add(t, 'broker-c', { ...level });
+  const b = await groups.add(t, 'broker-b');
+  const c = await groups.add(t, 'broker-c');
   for (const [at, { groupId: brokerGroup }] of groups.all.entries()) {
     const row = { brokerGroup, number: at + 1, heir: '', isLeaving: false };
     for (const each of groups.all) await each.commit({ kind: 'brokerGroupPut', ...row });
@@ -83,19 +87,36 @@ const HELD: Readonly<Record<string, Partial<OutgoingMessage>>> = {
   delayed: { delayMs: DELAY_MS },
   transactional: { isTransactional: true },
 };
-const COURSES = [
-  { featureLevel: 4 },
-  { featureLevel: 4, isMoved: true },
-  {},
-  { isMoved: true },
-  { isExpired: true },
-  { isExpired: true, isMoved: true },
-];
+const COURSES = [{}, { isMoved: true }, { isExpired: true }, { isExpired: true, isMoved: true }];
 
 for (const [kind, held] of Object.entries(HELD)) {
+  test(`the offset id of a ${kind} message finds the record that 0.4.0 has released, which names no hold`, async (t) => {
+    const { a, clock, view } = await open(t);
+    const [receipt] = await a.produce({ messageId: 'held', ...held });
+    ok(receipt);
+    await a.produce({ messageId: 'held', bornTimestampMs: 1, body: Buffer.from('another') });
+    const holdId = receipt.physicalOffset;
+    const stored = await findMessageAt(a.replica, holdId);
+    ok(stored);
+    const place = { queueId: 0, queueOffset: QueueOffset(1), storeTimestampMs: clock.wallMs() };
+    const outcome = kind === 'delayed' ? 'delivered' : 'committed';
+    const records = concatBytes([
+      encodeMessageRecord(deliveredAt(stored, place, stored.storeHost)),
+      encodeCommandRecord({
+        kind: 'holdEnd',
+        topic: TOPIC,
+        holds: [{ holdId }],
+        outcome,
+        knownUntilMs: 0,
+      }),
+    ]);
+    await a.replica.propose({ records, messageRecordAt: [0] });
+    equal(await view(receipt), 'held 1');
+  });
+
   for (const course of COURSES) {
     test(`the offset id of a ${kind} message finds it before and after its release: ${JSON.stringify(course)}`, async (t) => {
-      const { a, b, clock, decide, expire, groups, view } = await open(t, course.featureLevel);
+      const { a, b, clock, decide, expire, groups, view } = await open(t);
       const [receipt] = await a.produce({ messageId: 'held', ...held });
       ok(receipt);
       equal(await view(receipt), 'held 0');

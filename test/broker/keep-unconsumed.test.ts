@@ -222,16 +222,6 @@ test('the setting of a leader is the default for new topics, also under a leader
   );
 });
 
-test('below level 3 the choice is refused, and the default does nothing', async (t) => {
-  const { pass, replica, set } = await openScene(t, { featureLevel: 2, keepsUnconsumed: true });
-  await rejects(set({ keepsUnconsumed: true }), { code: 'unsupported' });
-  equal((await set({ keepsUnconsumed: false })).keepsUnconsumed, undefined);
-  equal((await set({ topic: 'other' })).keepsUnconsumed, undefined);
-  const index = replica.state.appliedIndex;
-  await pass(0);
-  equal(replica.state.appliedIndex, index);
-});
-
 test('the catalogue brings the choice to every broker group', async (t) => {
   const { b, clock, groups } = await openGroups(t, { joinsCatalogue: true });
   await clock.advanceSettling(6_000);

@@ -26,12 +26,11 @@ const EARLIER = { user: 'alice', secret: 'earlier horse' };
 const RESEAL = { kind: 'secretsReseal', keyId: NEW.id, retiredSealKey: '' } as const;
 const [PEER, REQUEST] = ['10.0.0.1:1', { kind: 'send' }];
 
-async function start(featureLevel?: number) {
+async function start() {
   const keys = new KeyRing([OLD]);
   const fixture = await openBroker({
     accessMode: 'enforce',
     gate: { keys },
-    ...(featureLevel && { featureLevel }),
   });
   const { access, serve } = fixture;
   const change = (more: object) =>
@@ -126,13 +125,10 @@ test('a secret that is replaced while it is encrypted again does not come back',
   );
 });
 
-test('a leader that is a step behind, or below level 6, encrypts nothing', async () => {
+test('a leader that is a step behind encrypts nothing', async () => {
   const behind = await start();
   behind.keys.replace([OLD, NEW]);
   await rejects(behind.reseal(), /different cluster key/);
-  const early = await start(5);
-  early.keys.replace([NEW, OLD]);
-  await rejects(early.reseal(), /not raised its feature level/);
 });
 
 test('the secrets of an old backup are taken over with the retired key, which gains nothing', async () => {

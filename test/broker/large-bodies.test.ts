@@ -74,15 +74,15 @@ test('the Rust client, which does not expand gzip, gets no large body in that fo
   equal((await scene.statusOf())?.code, CODE.messageBodyTooLarge);
 });
 
-test('such a dead letter is not copied again, and below level 5 has a reason that older nodes know', async (t) => {
-  const scene = await start(t, 'HTTP', { featureLevel: 4 });
+test('such a dead letter is not copied again', async (t) => {
+  const scene = await start(t, 'HTTP');
   await scene.send({ body });
   await scene.statusOf();
   await scene.reasons();
   const status = await scene.statusOf(aPoll({ messageQueue: { topic: { name: LETTERS } } }));
   equal(status?.code, CODE.messageBodyTooLarge);
   await scene.clock.advanceSettling(100);
-  deepEqual(await scene.reasons(), ['givenUp']);
+  deepEqual(await scene.reasons(), ['tooLarge']);
 });
 
 test('a transaction that its producer cannot be asked about does not break the check of the next', async (t) => {

@@ -63,22 +63,18 @@ interface Form {
   readonly isFixed?: boolean;
   /** Clients create the topic and the consumer group, so the catalogue has neither. */
   readonly isUnlisted?: boolean;
-  readonly featureLevel?: number;
 }
 
 const FORMS: Readonly<Record<string, Form>> = {
   'one broker group': { isAlone: true },
-  'one broker group at level 4': { isAlone: true, featureLevel: 4 },
   'several broker groups': {},
-  'several broker groups at level 4': { featureLevel: 4 },
   'a fixed topic': { isFixed: true },
   'outside the catalogue': { isUnlisted: true },
 };
 
-async function open(t: TestContext, { isAlone, isFixed = false, isUnlisted, featureLevel }: Form) {
-  const settings = featureLevel === undefined ? {} : { featureLevel };
-  const groups = isAlone ? new Groups() : (await aCluster(t, settings)).groups;
-  if (isAlone) await groups.add(t, 'broker-a', settings);
+async function open(t: TestContext, { isAlone, isFixed = false, isUnlisted }: Form) {
+  const groups = isAlone ? new Groups() : (await aCluster(t)).groups;
+  if (isAlone) await groups.add(t, 'broker-a');
   const { all, clock } = groups;
   const names = all.map(({ groupId }) => groupId);
   const ask = <R extends BrokerRequest>(at: BrokerGroup, request: R) =>
@@ -118,8 +114,6 @@ async function open(t: TestContext, { isAlone, isFixed = false, isUnlisted, feat
     askAll,
     remake: async (what: 'topic' | 'group') => {
       await askAll(what === 'topic' ? DELETE_TOPIC : DELETE_GROUP);
-      // Below level 5 only the time of its creation tells a consumer group from the next.
-      if (featureLevel !== undefined) await clock.advanceSettling(1);
       await create();
     },
     /** What any of the requests would change. */

@@ -165,9 +165,6 @@ test('the members of a wildcard group share all lite topics, each in order, also
   await serve({ ...WILDCARD, isWildcard: false }, 'groupChanged');
   await send({ liteTopic: 'z' });
   deepEqual(await poll('c1'), []);
-  await rejects((await openBroker({ featureLevel: 4 })).serve(WILDCARD, 'groupChanged'), {
-    code: 'unsupported',
-  });
 });
 
 test('a wildcard group counts as a subscriber, so its lite topics do not expire', async () => {

@@ -52,7 +52,7 @@ async function find({ serve }: Fixture, request: Partial<MessageFindRequest>) {
 
 // Level 1 has a row for each key, later levels have the hash index.
 for (const featureLevel of [1, undefined]) {
-  test(`key and time find 5 messages behind 1,500 newer ones, at level ${featureLevel ?? 'max'}`, async (t) => {
+  test(`key and time find 5 messages behind 1,500 newer ones, stored at level ${featureLevel ?? 'max'}`, async (t) => {
     const scene = await open(t, featureLevel === undefined ? {} : { featureLevel });
     const { client, clock } = scene;
     await sendMany(scene, 100, { keys: ['k'] });
@@ -62,6 +62,7 @@ for (const featureLevel of [1, undefined]) {
     await scene.send(...wanted.toReversed().map((messageId) => ({ messageId, keys: ['k'] })));
     clock.advance(1_000);
     await sendMany(scene, 1_500, { keys: ['k'] });
+    if (featureLevel !== undefined) await scene.replica.raiseLevel();
     const found = await query(client, 'k', { beginTimestamp: atMs, endTimestamp: atMs });
     deepEqual(found.map(messageIdOf), wanted);
     deepEqual(await find(scene, { id: 'k', fromMs: atMs, toMs: atMs }), wanted);
@@ -229,7 +230,7 @@ test('a query names the asked node if the home does not tell its store host', as
   await groups.move(0, owner);
   await owner.send({ messageId: 'paid' });
   groups.intercept = async ({ request }, pass) => {
-    if (request.kind === 'homeHost') throw new BrokerError('unsupported', 'An older version.');
+    if (request.kind === 'homeHost') throw new BrokerError('timeout', 'No answer.');
     return pass();
   };
   equal(await hostOf(atOwner, 'paid'), '10.0.0.9:10911');

@@ -230,7 +230,7 @@ test('a caller whose attempts are shorter than the wait for the silent group suc
   }
 });
 
-test('nothing is declared while another group is silent, unknown, retired or below the level', async (t) => {
+test('nothing is declared while another group is silent, unknown or retired', async (t) => {
   const { a, ask, b, beginLoss, c, kill } = await openScene(t);
   await rejects(beginLoss(['broker-x']), { code: 'groupNotFound' });
   await rejects(beginLoss(['broker-a']), { code: 'badRequest' });
@@ -242,15 +242,10 @@ test('nothing is declared while another group is silent, unknown, retired or bel
   const { waits } = await ask({ kind: 'movePlan', ...retire('broker-b') }, a);
   match(waits[0]?.remedy ?? '', /mq-raft cluster declare-lost broker-b/);
 
-  const old = await openScene(t, { featureLevel: 4 });
-  equal(await old.carryOut(retire('broker-c')), null);
-  old.kill(old.c);
-  await rejects(old.beginLoss(['broker-c']), /has retired/);
-  old.kill(old.b);
-  await rejects(
-    old.beginLoss(['broker-b']),
-    /requires feature level 5; broker group broker-a is at 4/,
-  );
+  const later = await openScene(t);
+  equal(await later.carryOut(retire('broker-c')), null);
+  later.kill(later.c);
+  await rejects(later.beginLoss(['broker-c']), /has retired/);
 });
 
 test('two groups are lost at once, and then nothing is left but the heir', async (t) => {

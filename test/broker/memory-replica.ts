@@ -2,7 +2,9 @@
  * A group of one in memory: the Replica port over the real derived state, with the test deciding when
  * proposals commit and who leads. Payloads are placed one after the other; nothing touches a disk.
  */
+
 import { assert } from '../../src/base/assert.ts';
+import { concatBytes } from '../../src/base/bytes.ts';
 import { crc32 } from '../../src/base/crc32.ts';
 import { advance, LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 import type { StoredPause } from '../../src/protocol/admin/pause.ts';
@@ -29,6 +31,7 @@ import type {
   DerivedState,
   RecordResult,
 } from '../../src/store/state/derived-state.ts';
+import type { Command } from '../../src/store/state/features/commands.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import type { KvStore } from '../../src/store/state/kv/kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
@@ -121,8 +124,15 @@ export class MemoryReplica implements Replica {
   }
 
   /** As the leader does when every member is able. */
-  raiseLevel(level: number, atMs?: number): Promise<void> {
+  raiseLevel(level = this.state.featureLevelMax, atMs?: number): Promise<void> {
     return this.#administer({ kind: 'setFeatureLevel', level }, atMs);
+  }
+
+  /** Appends the commands as one entry, past all services. This is how a test writes what an earlier release did. */
+  async commit(...commands: readonly Command[]): Promise<void> {
+    const records = concatBytes(commands.map(encodeCommandRecord));
+    const { kind } = await this.propose({ records, messageRecordAt: [] });
+    assert(kind === 'applied', 'the level allows the commands');
   }
 
   /** As a restore does, or `resume`. */

@@ -5,6 +5,7 @@ import { MIB } from '../../src/base/sizes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
+import { deliverOld } from './old-records.ts';
 
 const NAMES = { group: GROUP, topic: TOPIC };
 
@@ -184,10 +185,11 @@ test('a long log is read in pages, and a trace that stops early says where to re
   );
 });
 
-test('at feature level 1 an acknowledgement has an approximate time', async (t) => {
+test('an acknowledgement from feature level 1 has an approximate time', async (t) => {
   const fixture = await open(t, { featureLevel: 1 });
   await fixture.send({ messageId: 'a' });
-  await fixture.ack((await fixture.receive())[0]!.handle);
+  await (await deliverOld(fixture, 1))[0]!.acknowledge();
+  await fixture.replica.raiseLevel();
   const { events } = await traced(fixture, 'a');
   deepEqual(
     events.map(({ isApproximate }) => isApproximate),

@@ -54,7 +54,7 @@ async function openQueue(t: TestContext, whileSpread?: (scene: Scene) => Promise
 test('a follower that has missed the conversion of a topic leads no consumer past an earlier span', async (t) => {
   let behind!: FollowerScene;
   const { a, b, get, groups, pull, put, store } = await openQueue(t, async (scene) => {
-    behind = await openFollowerScene(undefined, null, scene.b);
+    behind = await openFollowerScene(null, scene.b);
   });
   await store(a, 'A0', 'A1');
   await groups.move(0, b);

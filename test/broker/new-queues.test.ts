@@ -1,4 +1,5 @@
 /** A queue that is new to a consumer starts at its first message. A new consumer starts where it likes. */
+
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
@@ -6,11 +7,11 @@ import { PULL_LIMITS, READERS } from '../../src/broker/common/limits/pull.ts';
 import { broadcastersOf } from '../../src/broker/group/core/consume/reader-starts.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
-import { readers } from '../../src/store/state/features/consumers/readers.ts';
 import { type Fixture, GROUP, TOPIC } from './broker-fixture.ts';
 import { type ClassicClient, numberIn, openClassic, openClassicAt } from './classic-client.ts';
 import { ClassicMember, type MemberOptions } from './classic-member.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
+import { pullOld } from './old-records.ts';
 
 const [LAST, TIME] = ['CONSUME_FROM_LAST_OFFSET', 'CONSUME_FROM_TIMESTAMP'];
 const BROADCASTING = { messageModel: 'BROADCASTING' } as const;
@@ -103,14 +104,14 @@ for (const consumeFromWhere of [LAST, TIME]) {
   });
 }
 
-test('below level 4, a group that has pulled in this broker group gets what was added', async (t) => {
-  const { grow, read, replica, store } = await open(t, { featureLevel: 3 });
-  await read({ consumeFromWhere: TIME });
-  await read({ ...BROADCASTING, group: 'caches' });
+test('a group that pulled before the table of readers existed gets what was added', async (t) => {
+  const { clock, grow, read, replica, store } = await open(t, { featureLevel: 3 });
+  await pullOld({ clock, replica }, 0);
+  await replica.raiseLevel();
+  await clock.advanceSettling(1_000);
   await grow(2);
   await store(1, 'one');
   deepEqual(await read({ consumeFromWhere: TIME, queueId: 1 }), ['one']);
-  deepEqual([...replica.state.rows(readers).rows()], []);
 });
 
 test('a broadcasting member gets an added queue once, and a new member starts at its end', async (t) => {

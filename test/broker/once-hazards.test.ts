@@ -1,5 +1,5 @@
 /** Once keys together with other features. */
-import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { TRANSACTION } from '../../src/protocol/remoting/requests.ts';
@@ -124,14 +124,6 @@ test('dead letters, lite topics and priorities cannot bypass the keys', async (t
   );
   await rejects(send(keyed('k', { liteTopic: 'l' })), /fixed/);
   await rejects(send(keyed('k', { priority: 1 })), /fixed/);
-});
-
-test('a broker group at feature level 4 does not become the owner', async (t) => {
-  const { carryOut, groups, owners, run } = await openSeveral(t);
-  await groups.add(t, 'broker-d', { joinsCatalogue: true, featureLevel: 4 });
-  await run(9_000);
-  match((await carryOut(moveTo('broker-d'))) ?? '', /feature level 5/);
-  equal(owners(), 'aa');
 });
 
 test('keys that are sent through every broker group during moves there and back are stored once', async (t) => {

@@ -25,7 +25,7 @@ const CONTEXT: CallContext = {
 const NO_OTHER_NODES = { call: () => Promise.reject(new Error('no other node')), close: () => {} };
 
 async function aGroup(t: TestContext, groupId: string) {
-  const fixture = await openBroker({ featureLevel: 2 });
+  const fixture = await openBroker();
   const own = createGateway({
     ...fixture,
     transport: NO_OTHER_NODES,

@@ -1,7 +1,6 @@
 /** A member sends its own copy of a failed message to any broker group. A restore of one of them must not lose the message. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { ids, outgoing, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
@@ -144,10 +143,4 @@ test('a leaving broker group takes the copies of its own messages', async (t) =>
   await carryOut(retire('broker-b'));
   await sendCopy(c);
   deepEqual(storing(), ['broker-b']);
-});
-
-test('at the level before, the broker group that was asked stores the copy', async (t) => {
-  const { c, sendCopy, storing } = await open(t, { featureLevel: LEVEL_OF.copySources - 1 });
-  await sendCopy(c);
-  deepEqual(storing(), ['broker-c']);
 });

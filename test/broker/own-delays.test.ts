@@ -81,18 +81,14 @@ test('the list of settings fits 80 columns, with every level', async () => {
   match(stdout, /delay-levels +1s 5s .* 1h 2h/s);
 });
 
-test('levels and lists that are not valid are refused, and all are below feature level 5', async () => {
-  const [fixture, old] = [await openBroker(), await openBroker({ featureLevel: 4 })];
+test('levels and lists that are not valid are refused', async () => {
+  const fixture = await openBroker();
   for (const levels of ['', '5', '1s  2s', '1M', '-1s', '3661d', Array(257).fill('1s').join(' ')])
     await rejects(setLevels(fixture, levels), { code: 'badRequest' });
   const lists = [[0], [1_000, 9], [DAY_MS], Array(65).fill(1_000)].map(listedDelays);
   for (const delays of [...lists, { delaysMs: [1_000] }])
     await rejects(fixture.serve({ ...CHANGE, ...delays }, 'groupChanged'), { code: 'badRequest' });
   equal((await runAt(fixture, 'group', 'create', GROUP, '--backoff', '1,5s')).exit, 2);
-  await rejects(setLevels(old, '1s'), { code: 'unsupported' });
-  await rejects(old.serve({ ...CHANGE, ...listedDelays([50, 20]) }, 'groupChanged'), {
-    code: 'unsupported',
-  });
   equal(RETRY_LIMITS.delayMsMax, CONSUME_LIMITS.invisibleMsMax);
 });
 

@@ -102,8 +102,8 @@ const HISTORIES: Readonly<Record<string, History>> = {
   ),
 };
 
-async function open(t: TestContext, featureLevel: number) {
-  const fixture = await openBroker({ featureLevel });
+async function open(t: TestContext) {
+  const fixture = await openBroker();
   const { broker, clock, replica, serve } = fixture;
   t.after(() => broker.close());
   const { state } = replica;
@@ -161,21 +161,19 @@ async function search(scene: Scene, history: History, lanesOfSecond?: () => Posi
   return null;
 }
 
-for (const featureLevel of extent([5], [4, 5])) {
-  for (const [name, history] of Object.entries(HISTORIES)) {
-    test(`no pair of intents races in a queue that is ${name} (level ${featureLevel})`, async (t) => {
-      equal(await search(await open(t, featureLevel), history), null);
-    });
-  }
+for (const [name, history] of Object.entries(HISTORIES)) {
+  test(`no pair of intents races in a queue that is ${name}`, async (t) => {
+    equal(await search(await open(t), history), null);
+  });
 }
 
 test('the search finds a writer that has an executor of its own', async (t) => {
-  const scene = await open(t, 5);
+  const scene = await open(t);
   notEqual(await search(scene, PULLED, scene.newLanes), null);
 });
 
 test('forward saves do not wait for each other, and a backward one waits for them', async (t) => {
-  const { groupAfter, replica } = await open(t, 5);
+  const { groupAfter, replica } = await open(t);
   const { position, write } = await groupAfter(PULLED);
   let openCount = 0;
   const count = async () => {

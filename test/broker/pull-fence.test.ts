@@ -1,11 +1,14 @@
 /** A pull member that has missed a reset cannot skip messages, even after a long pause or an election. */
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { ResetTarget } from '../../src/broker/common/broker-api.ts';
+import { SERVED_LEVEL_MIN } from '../../src/protocol/level-of.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { GROUP, outgoing, TOPIC } from './broker-fixture.ts';
 import { type BrokerGroup, openGroups } from './groups-fixture.ts';
+import { pullOld } from './old-records.ts';
 
 const QUEUE = { group: GROUP, topic: TOPIC, queueId: 0 } as const;
 const EARLIEST = { kind: 'earliest' } as const;
@@ -299,30 +302,19 @@ test('a new member starts in a later span while the owner of a finished one is s
   equal(await memberOf({ member: 'next' }).pull(5), 'found 6');
 });
 
-test('below feature level 5 the leader holds a stale member back from memory', async (t) => {
-  const { groups, a } = await openGroups(t, { featureLevel: 4 });
-  await groups.createSpread(1);
-  await a.send({}, {});
-  const pull = async (member: string, offset: number) => {
-    const limits = { filter: { tags: [] }, countMax: 32, waitMs: 0 };
-    const place = { ...QUEUE, member, queueOffset: QueueOffset(offset) };
-    return (await a.call({ kind: 'pull', ...place, ...limits })).outcome;
-  };
-  await pull('old', 0);
-  await a.call({ kind: 'resetOffset', ...QUEUE, to: EARLIEST, dryRun: false });
-  await pull('fresh', 0);
-  await a.call({ kind: 'offsetPut', ...QUEUE, member: 'old', queueOffset: QueueOffset(2) });
-  deepEqual([await pull('old', 2), await pull('fresh', 2)], ['moved', 'nothingNew']);
-});
-
 for (const [name, pass] of Object.entries(INTERVALS)) {
-  test(`a reset that was pending when the level rose to 5 still holds after ${name}`, async (t) => {
+  test(`a reset that was pending at feature level 4 still holds after ${name}`, async (t) => {
     const scene = await openQueue(t, 'spread', { featureLevel: 4 });
-    const { a, fresh, get, old, reset } = scene;
-    await old.pull(0);
-    await old.save(2);
-    await reset(EARLIEST);
-    await a.replica.raiseLevel(5, scene.clock.wallMs());
+    const { a, clock, fresh, get, old } = scene;
+    await pullOld({ clock, replica: a.replica }, 2);
+    const start = { queueId: 0, queueOffset: QueueOffset(0) };
+    await a.replica.commit(
+      { kind: 'offsetSave', ...QUEUE, ...start },
+      { kind: 'queueReset', group: GROUP, topic: TOPIC, queues: [start], isDone: false },
+    );
+    await a.replica.raiseLevel(SERVED_LEVEL_MIN, clock.wallMs());
+    // A migration has a new leader, which has stored none of these messages.
+    await elect(a);
     equal(await fresh.pull(0), 'found 3');
     await pass(scene);
     await old.save(2);

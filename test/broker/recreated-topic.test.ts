@@ -274,15 +274,6 @@ test('a new group that starts at offset 0 gets what a purge has left', async (t)
   equal(await lag(), 0);
 });
 
-test('a group of level 2 deletes a topic, and writes nothing of level 3', async (t) => {
-  const { join, remove, replica, sendMany } = await open(t, { featureLevel: 2 });
-  await sendMany('old', 3);
-  await (await join()).consume();
-  await (await join({ group: 'caches', messageModel: 'BROADCASTING' })).consume();
-  equal((await remove()).existed, true);
-  deepEqual([...replica.state.rows(formerQueues).rows()], []);
-});
-
 for (const hasBegun of [false, true]) {
   const which = hasBegun ? 'first pull after a reconnection' : 'first pull';
   test(`a broadcasting member skips nothing if its ${which} is repeated in the next topic`, async (t) => {

@@ -134,8 +134,8 @@ test('a group that has caught up loses what is in flight by a reset to now, and 
 const OTHER = 'refunds';
 
 /** A member that pulls has failed two messages of each topic: the retries of the first are queued, the others held. */
-async function failed(featureLevel?: number) {
-  const fixture = await openBroker(featureLevel === undefined ? {} : { featureLevel });
+async function failed() {
+  const fixture = await openBroker();
   const member = new PullingMember(fixture);
   for (const topic of [TOPIC, OTHER]) {
     await fixture.serve({ kind: 'topicPut', topic, queueCount: 1 }, 'topicPut');
@@ -156,21 +156,19 @@ async function failed(featureLevel?: number) {
   return { ...fixture, member, retried };
 }
 
-for (const level of [2, 3]) {
-  test(`a reset to now skips the retries of its topic, and of no other (level ${level})`, async () => {
-    const fixture = await failed(level);
-    const { member } = fixture;
-    await fixture.send({ messageId: 'copied' });
-    const copied = await member.takeOne(TOPIC);
-    for (const messageId of ['copied', 'of another broker group']) {
-      await member.fail(copied, { copy: outgoing({ messageId }) });
-    }
-    await reset(fixture, { kind: 'latest' });
-    await fixture.send({ messageId: 'new' });
-    await member.fail(await member.takeOne(TOPIC));
-    deepEqual(await fixture.retried(), ['new', 'refunds0', 'refunds1']);
-  });
-}
+test('a reset to now skips the retries of its topic, and of no other', async () => {
+  const fixture = await failed();
+  const { member } = fixture;
+  await fixture.send({ messageId: 'copied' });
+  const copied = await member.takeOne(TOPIC);
+  for (const messageId of ['copied', 'of another broker group']) {
+    await member.fail(copied, { copy: outgoing({ messageId }) });
+  }
+  await reset(fixture, { kind: 'latest' });
+  await fixture.send({ messageId: 'new' });
+  await member.fail(await member.takeOne(TOPIC));
+  deepEqual(await fixture.retried(), ['new', 'refunds0', 'refunds1']);
+});
 
 test('a dry run and a reset that goes back skip no retry', async () => {
   const fixture = await failed();

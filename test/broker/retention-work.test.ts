@@ -41,9 +41,9 @@ class Stage {
   readonly entries: CommittedEntry[] = [];
   readonly segments: SegmentStart[] = [];
 
-  static async open(limits: RetentionLimits, { level = 3, segmentCount = 3 } = {}): Promise<Stage> {
+  static async open(limits: RetentionLimits, { segmentCount = 3 } = {}): Promise<Stage> {
     const stage = new Stage(await MemoryReplica.open(), limits);
-    if (level > 1) await stage.replica.raiseLevel(level);
+    await stage.replica.raiseLevel();
     await stage.propose(
       { kind: 'groupPut', group: 'g', maxAttempts: 3, fifo: false, atMs: 1 },
       ...TOPICS.map(
@@ -193,18 +193,6 @@ for (const [name, [limits, settingsOf]] of Object.entries(PASSES)) {
     };
     const [small, large] = [await workWith(4), await workWith(31)];
     assert.ok(large <= 1.01 * small, `${small} and ${large}`);
-  });
-}
-
-for (const level of [1, 2]) {
-  test(`a pass at feature level ${level} uses only its commands`, async () => {
-    const stage = await Stage.open(BY_AGE, { level });
-    const from = stage.entries.length;
-    await stage.countedPass();
-    assert.equal(stage.lostCount, QUEUES.length);
-    assert.equal(stage.replica.state.logStart.index, stage.segments[1]?.firstIndex);
-    assert.equal(stage.entries.length - from > 1, level === 2);
-    stage.broker.close();
   });
 }
 

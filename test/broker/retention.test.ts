@@ -10,7 +10,6 @@ import {
   type RetentionLimits,
   type SegmentStart,
 } from '../../src/broker/group/messaging/retention/retention-decision.ts';
-import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import type { ArchiveReportRequest } from '../../src/protocol/requests/archive.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import { type Command, encodeCommandRecord } from '../../src/store/state/features/commands.ts';
@@ -35,7 +34,9 @@ class Stage {
   removableBefore: LogIndex | null = null;
 
   static async open(limits: RetentionLimits): Promise<Stage> {
-    return new Stage(await MemoryReplica.open(), limits);
+    const stage = new Stage(await MemoryReplica.open(), limits);
+    await stage.replica.raiseLevel();
+    return stage;
   }
 
   private constructor(replica: MemoryReplica, retention: RetentionLimits) {
@@ -189,7 +190,6 @@ test('a log without a message does not grow old', async () => {
 
 test('by size nothing goes that an export to RocketMQ has yet to copy', async () => {
   const stage = await Stage.open(NEVER);
-  await stage.replica.raiseLevel(stage.replica.state.featureLevelMax);
   await stage.send(8);
   const oldest = stage.oldestHeldOffset();
   await stage.ack(await stage.receive(32));
@@ -237,7 +237,6 @@ test('by size only what every group has consumed goes, and at least the limit st
 test('by size no original goes whose replay is on its way into the log', async () => {
   const stage = await Stage.open({ ageMsMax: null, sizeBytesMax: 1 });
   const { replica } = stage;
-  await replica.raiseLevel(LEVEL_OF.putBack);
   await stage.send();
   const [handle = ''] = await stage.receive(1);
   await stage.serve({ kind: 'deadLetter', group: GROUP, topic: TOPIC, handle, messageId: '' });
@@ -311,7 +310,6 @@ test('only a leader decides', async () => {
 
 test('a message that waits longer than messages are kept is carried forward, and its handle holds', async () => {
   const stage = await Stage.open({ ageMsMax: HOUR_MS, sizeBytesMax: null });
-  await stage.replica.raiseLevel(2);
   await stage.sendLater('kept', 10 * HOUR_MS);
   const handle = await stage.sendLater('recalled', 10 * HOUR_MS);
   const placed = stage.endOffset;
@@ -356,7 +354,6 @@ for (const [reason, limits] of [
 test('retention never passes what the archive of the cluster lacks', async () => {
   const stage = await Stage.open({ ...NEVER, ageMsMax: HOUR_MS });
   const { replica } = stage;
-  await replica.raiseLevel(replica.state.featureLevelMax);
   const setArchive = (value: string) =>
     stage.propose({ kind: 'settingPut', key: 'archive', value, topic: '' });
   await setArchive('/a');

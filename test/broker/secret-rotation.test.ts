@@ -10,11 +10,8 @@ import { openBroker } from './broker-fixture.ts';
 const HOUR_MS = 3_600_000;
 const secretOf = (number: number) => `secret number ${number}`;
 
-async function start(featureLevel?: number) {
-  const fixture = await openBroker({
-    accessMode: 'enforce',
-    ...(featureLevel && { featureLevel }),
-  });
+async function start() {
+  const fixture = await openBroker({ accessMode: 'enforce' });
   const { access, serve } = fixture;
   const change = (more: object) =>
     serve({ kind: 'userChange', user: 'alice', mayCreate: true, ...more }, 'user');
@@ -98,12 +95,6 @@ test('a plain rotation, a revocation and a deletion end the old secrets; other c
   await serve({ kind: 'userDelete', user: 'alice' }, 'userDeleted');
   await rotate(5, HOUR_MS);
   deepEqual(valid(), [5]);
-});
-
-test('below feature level 3 it is refused, and the secret stays', async () => {
-  const { rotate, valid } = await start(2);
-  await rejects(rotate(1, HOUR_MS), { code: 'unsupported', message: /feature level 3/ });
-  deepEqual(valid(), [0]);
 });
 
 test('`user list` shows who still uses the old secret', async () => {

@@ -2,7 +2,6 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { advance, PhysicalOffset } from '../../src/base/units.ts';
-import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { type Fixture, GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
@@ -14,8 +13,8 @@ const SILENCE_MS = 4 * 60_000;
 const DEPARTURE_MS = 15_000;
 const NO_RETRY = { retriesMax: 0 } as const;
 
-async function start(t: TestContext, featureLevel: number = LEVEL_OF.purgeUndo) {
-  const fixture = await openBroker({ featureLevel });
+async function start(t: TestContext) {
+  const fixture = await openBroker();
   t.after(() => fixture.broker.close());
   await fixture.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
   await fixture.send({ messageId: 'a' });
@@ -36,15 +35,13 @@ async function handedOver({ clock, receive }: Fixture, group = GROUP, topic = TO
   return [...first, ...(await receive({ group, topic }))];
 }
 
-for (const level of [2, 3]) {
-  test(`a replayed dead letter that fails is retried, then dead again (level ${level})`, async (t) => {
-    const { member, message } = await start(t, level);
-    await member.failUntilDead(message);
-    deepEqual(await member.replay(0), ['replayed']);
-    await member.failUntilDead(await member.takeOne(member.retryTopic));
-    equal((await member.letters()).length, 2);
-  });
-}
+test('a replayed dead letter that fails is retried, then dead again', async (t) => {
+  const { member, message } = await start(t);
+  await member.failUntilDead(message);
+  deepEqual(await member.replay(0), ['replayed']);
+  await member.failUntilDead(await member.takeOne(member.retryTopic));
+  equal((await member.letters()).length, 2);
+});
 
 test('a message that fails after a reset is retried, then dead again', async (t) => {
   const fixture = await start(t);
@@ -85,7 +82,7 @@ const REOPENINGS: Readonly<Record<string, (fixture: Fixture) => Promise<unknown>
 
 for (const [name, reopen] of Object.entries(REOPENINGS)) {
   test(`a record that dies again after ${name} gets one new letter, under any leader`, async (t) => {
-    const fixture = await start(t, LEVEL_OF.letterRuns);
+    const fixture = await start(t);
     const { clock, member, message } = fixture;
     await member.fail(message, NO_RETRY);
     await clock.advanceSettling(DEPARTURE_MS);
@@ -169,12 +166,6 @@ test("a member's copy comes as it was sent, to its consumer group alone, and no 
   deepEqual([others.length, await member.letters()], [2, []]);
 });
 
-test("below the level of such copies, a member's copy becomes a dead letter", async (t) => {
-  const fixture = await start(t, LEVEL_OF.purgeUndo - 1);
-  await fixture.member.fail(fixture.message, { copy: outgoing({ bornTimestampMs: 1 }) });
-  deepEqual([await handedOver(fixture), (await fixture.member.letters()).length], [[], 1]);
-});
-
 test("POP consumers get the replayed letter of a member's copy once, also without its original", async (t) => {
   const fixture = await start(t);
   const { member, message, receive, serve } = fixture;
@@ -200,7 +191,7 @@ test('equal messages each come again for the replayed copies of their member', a
 
 for (const kind of ['pull', 'POP']) {
   test(`the replayed letter of a ${kind} consumer is not taken for an equal message once its original is gone`, async (t) => {
-    const fixture = await start(t, LEVEL_OF.letterRuns);
+    const fixture = await start(t);
     const { member, receive, serve } = fixture;
     const send = (clientId: string) =>
       serve({ kind: 'send', messages: [outgoing({ messageId: 'twin' })], clientId }, 'sent');

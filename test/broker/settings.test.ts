@@ -1,8 +1,13 @@
 /** The settings of the cluster hold whichever node leads, and change without a restart. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Term } from '../../src/base/units.ts';
 import { SETTING_KEYS, type SettingKey } from '../../src/protocol/cluster-settings.ts';
+import {
+  catalogueHeadOf,
+  catalogueItems,
+} from '../../src/store/state/features/catalogue/tables.ts';
 import { type Fixture, openBroker, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
 import { Groups, openGroups } from './groups-fixture.ts';
@@ -39,8 +44,6 @@ test('an upgraded cluster records nothing by itself, and follows its files', asy
     (await runAt(scene, 'cluster', 'settings')).stdout,
     /^ +retention-hours +100 +leader's own$/m,
   );
-  const old = await openScene(t, { featureLevel: 3 });
-  await rejects(set(old, 'retention-hours', 1), { code: 'unsupported' });
 });
 
 test('each limit applies from the next request on, also in the front', async (t) => {
@@ -205,15 +208,22 @@ test('a group that has served keeps its longer retention until a value is set', 
   deepEqual(groups.all.map(hoursIn), [72, 72]);
 });
 
-test('a broker group of feature level 3 takes the values when its level rises', async (t) => {
+test('a broker group takes the values that its copy skipped at feature level 3', async (t) => {
   const groups = new Groups();
   const a = await groups.add(t, 'broker-a', { ...JOINING, ...keeping(2_160), isFounder: true });
   await a.send({});
-  const b = await groups.add(t, 'broker-b', { ...JOINING, featureLevel: 3 });
+  const b = await groups.add(t, 'broker-b', JOINING);
   await groups.clock.advanceSettling(SETTLE_MS);
-  await rejects(set(b, 'retention-hours', 1), { code: 'unsupported' });
+  // Such a copy has the item's row, and no value.
+  const key = 'setting retention-hours';
+  const row = b.replica.state.rows(catalogueItems).get({ key });
+  const head = catalogueHeadOf(b.replica.state.tables);
+  ok(row !== null && head !== null);
+  await b.replica.commit(
+    { kind: 'settingPut', key: 'retention-hours', value: '', topic: '' },
+    { kind: 'catalogueAdvance', ...head, rows: [{ ...row, key }] },
+  );
   deepEqual(groups.all.map(hoursIn), [2_160, 72]);
-  await b.replica.raiseLevel(4);
-  await groups.clock.advanceSettling(SETTLE_MS);
+  await groups.clock.advanceSettling(2 * SETTLE_MS);
   deepEqual(groups.all.map(hoursIn), [2_160, 2_160]);
 });

@@ -4,7 +4,6 @@ import { type TestContext, test } from 'node:test';
 import { SignJWT, UnsecuredJWT } from 'jose';
 import { signedBy } from '../../src/broker/front/access/actor.ts';
 import { ACCESS_LIMITS } from '../../src/broker/front/access/limits.ts';
-import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { parseToken, TOKEN_VALIDITY_MS_DEFAULT } from '../../src/protocol/security/access-token.ts';
 import { CLIENT_ID, MARKUP, newSigningKey, TestProvider } from '../oidc/provider.ts';
 import { type Fixture, openBroker } from './broker-fixture.ts';
@@ -135,7 +134,7 @@ test('a node whose copy of the settings may be outdated signs nobody in', async 
   await rejects(signIn(), { code: 'timeout', message: /catching up or has no leader/ });
 });
 
-test('the settings refuse what cannot work, and wait for their feature level', async () => {
+test('the settings refuse what cannot work', async () => {
   const broker = await openBroker();
   await rejects(broker.serve({ kind: 'signInProvider' }, 'signInProvider'), /oidc-issuer/);
   for (const [key, value] of [
@@ -151,6 +150,4 @@ test('the settings refuse what cannot work, and wait for their feature level', a
     const error = await put(broker, key, value).catch((each: Error) => each.message);
     match(String(error), new RegExp(`^${key} must be`), value);
   }
-  const older = await openBroker({ featureLevel: LEVEL_OF.signIn - 1 });
-  await rejects(put(older, 'oidc-issuer', 'https://sso.example.com'), /Not yet/);
 });

@@ -67,13 +67,8 @@ function progressOf(group: string, topic: string, turn: number): readonly Comman
 }
 
 /** The first half of each queue is two hours old. */
-async function crowd(
-  entryWorkMax: number,
-  topics: readonly string[],
-  groups: readonly string[],
-  featureLevel = 4,
-) {
-  const fixture = await openBroker({ entryWorkMax, featureLevel });
+async function crowd(entryWorkMax: number, topics: readonly string[], groups: readonly string[]) {
+  const fixture = await openBroker({ entryWorkMax });
   for (const group of groups)
     await propose(fixture, { kind: 'groupPut', group, maxAttempts: 3, fifo: false, atMs: 1 });
   let turn = 0;
@@ -223,14 +218,6 @@ test('a group that keeps its offsets is deleted in steps with the same outcome',
     outcomes.push(outcomeOf(fixture.replica.state, MANY_TOPICS[0]));
   }
   assert.deepEqual(outcomes[1], outcomes[0]);
-});
-
-test('beside a node of 0.3.0 a deletion is one entry', async () => {
-  const fixture = await crowd(WORK_MAX, ...MANY_GROUPS, 3);
-  const from = fixture.replica.applied.length;
-  await fixture.serve({ kind: 'topicDelete', topic: 't0' }, 'topicDeleted');
-  assert.equal(fixture.replica.applied.length, from + 1);
-  fixture.broker.close();
 });
 
 const RAISE = { kind: 'floorRaise', topic: 't0', fromQueueId: 0, toQueueId: 3, atMs: 1 } as const;

@@ -5,7 +5,6 @@ import { QueueOffset, Term } from '../../src/base/units.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../src/broker/common/broker-api.ts';
 import { NO_BROKER_GROUPS } from '../../src/broker/common/broker-groups.ts';
 import { AUTO_RENEW, SUSPECTS } from '../../src/broker/common/limits/consume.ts';
-import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 
 type Poll = Partial<ReceiveRequest>;
@@ -446,10 +445,3 @@ for (const [name, delayMs, keepsId, deliveryCount] of [
     equal(failed.length, 2 * deliveryCount);
   });
 }
-
-test('a group at the level before counts every delivery, as its log demands', async () => {
-  const fixture = await open(2, { featureLevel: LEVEL_OF.suspects - 1 });
-  await sendAll(fixture);
-  await run(fixture, { polls: [PUSH] });
-  ok((await deaths(fixture)).length > GOOD.length);
-});

@@ -39,12 +39,3 @@ test('a message that is suspended comes again with the number that it had, as of
   const [letter] = await receive({ topic: `%DLQ%${GROUP}` });
   equal(letter?.messageId, 'a');
 });
-
-test('a group of the first level counts it, since its log cannot say more', async () => {
-  const fixture = await openBroker({ featureLevel: 1 });
-  await fixture.send({ messageId: 'a' });
-  const [message] = await fixture.receive();
-  await putOff(fixture, message!.handle, true);
-  const [again] = await fixture.receive();
-  equal(again?.attempt, 2);
-});

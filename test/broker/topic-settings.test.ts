@@ -1,10 +1,10 @@
-import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { topicSettingsOf } from '../../src/broker/group/core/metadata/topic-settings.ts';
 import { parseDefinitions } from '../../src/cli/definitions/parse.ts';
 import { lossOf, planOf } from '../../src/cli/definitions/plan.ts';
 import { runAt } from './broker-terminal.ts';
-import { Groups, openGroups } from './groups-fixture.ts';
+import { openGroups } from './groups-fixture.ts';
 import { HOUR_MS, openScene } from './keeping-scene.ts';
 
 const CHANGE = { kind: 'topicChange', topic: 'pay', mayCreate: true, messageTypes: [] } as const;
@@ -43,19 +43,5 @@ test('the catalogue brings a declared setting to every broker group', async (t) 
       ({ replica }) => topicSettingsOf(replica.state, 'pay').onceMs ?? 0,
     );
     deepEqual(values, [onceMs, onceMs, onceMs]);
-  }
-});
-
-test('a declared setting is refused while any broker group is below its feature level', async (t) => {
-  const groups = new Groups();
-  const a = await groups.add(t, 'broker-a', { joinsCatalogue: true });
-  const b = await groups.add(t, 'broker-b', { joinsCatalogue: true, featureLevel: 4 });
-  await groups.clock.advanceSettling(6_000);
-  for (const group of [a, b]) {
-    await rejects(
-      group.call({ ...CHANGE, onceMs: HOUR_MS }),
-      /level 5; broker group broker-b is at 4/,
-    );
-    await group.call({ ...CHANGE, onceMs: 0 });
   }
 });

@@ -1,4 +1,5 @@
 /** `group list --unused-for` and `group prune`: what is deleted, and above all what is not. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -6,12 +7,14 @@ import { LogIndex, NodeId, QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type BrokerRequest } from '../../src/broker/common/broker-api.ts';
 import { DEFAULT_MAX_ATTEMPTS, GROUP_USE } from '../../src/broker/common/limits/metadata.ts';
 import { authorizedGateway } from '../../src/broker/front/access/authorized-gateway.ts';
+import { SERVED_LEVEL_MIN } from '../../src/protocol/level-of.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { ClusterTerminal } from '../cli/cluster-terminal.ts';
 import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
 import { ClassicMember } from './classic-member.ts';
+import { putOldGroup } from './old-records.ts';
 import { ALICE, grant } from './tenant-scene.ts';
 
 const HOUR_MS = 3_600_000;
@@ -132,8 +135,9 @@ test('a leader knows the uses of its own leadership to the minute', async () => 
 });
 
 test('a restart keeps marks and origins', async () => {
-  const fixture = await used(await openBroker({ ...NO_EXPIRY, featureLevel: 2 }), 'old');
-  await fixture.replica.raiseLevel(3, fixture.clock.wallMs());
+  const fixture = await openBroker({ ...NO_EXPIRY, featureLevel: 2 });
+  await putOldGroup(fixture, 'old');
+  await fixture.replica.raiseLevel(SERVED_LEVEL_MIN, fixture.clock.wallMs());
   await used(fixture);
   await fixture.serve({ kind: 'groupPut', group: 'own', maxAttempts: 3 }, 'groupPut');
   await later(fixture, 2 * DAY_MS);
@@ -157,11 +161,11 @@ test('a restart keeps marks and origins', async () => {
 });
 
 test('a group from before the upgrade counts from the start of tracking, unless it has settings', async () => {
-  const fixture = await used(await openBroker({ ...NO_EXPIRY, featureLevel: 2 }));
+  const fixture = await openBroker({ ...NO_EXPIRY, featureLevel: 2 });
+  await putOldGroup(fixture);
   await fixture.serve({ kind: 'groupPut', group: 'own', maxAttempts: 3 }, 'groupPut');
   await later(fixture, 90 * DAY_MS);
-  await rejects(usageOf(fixture), { code: 'unsupported', message: /^Not yet/ });
-  await fixture.replica.raiseLevel(3, fixture.clock.wallMs());
+  await fixture.replica.raiseLevel(SERVED_LEVEL_MIN, fixture.clock.wallMs());
   equal((await usageOf(fixture, 600_000))?.verdict, 'used');
   await later(fixture, 31 * DAY_MS);
   const { verdict, unusedMs, isAutomatic } = (await usageOf(fixture, 30 * DAY_MS))!;

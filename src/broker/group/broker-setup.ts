@@ -69,8 +69,6 @@ export interface BrokerOptions {
   readonly brokerGroups?: () => BrokerGroups;
   /** The group's leader looks for the cluster's catalogue and copies it. Default: false. */
   readonly joinsCatalogue?: boolean;
-  /** The group's leader raises the feature level by itself, up to that of the catalogue or higher. Default: false. */
-  readonly raisesLevel?: boolean;
   /** Default: the leader tells the other broker groups that it stays where it is. */
   readonly spreadsLeaders?: boolean;
   /** Seals the secrets of users and signs their tokens. Default: users cannot have secrets. */
@@ -157,7 +155,6 @@ export function openContext(
     subscriptions: new Subscriptions({ clock, counters, onEvent }),
     nodes: new GroupNodes(replica, options.transport ?? null),
     askFront: options.askFront,
-    raisesLevel: options.raisesLevel === true,
     awaitsRejoin: own.awaitsRejoin,
     brokerGroups,
     bodies: new ReadableBodies(options.expander),

@@ -64,7 +64,6 @@ import { putBackHandlers } from './messaging/put-back/handlers.ts';
 import { PutBack } from './messaging/put-back/put-back.ts';
 import { findHandlers } from './messaging/query/find-messages.ts';
 import { LagWatch } from './messaging/query/lag-watch.ts';
-import { withListedBodies } from './messaging/query/listed-bodies.ts';
 import { storedVolumes } from './messaging/query/stored-volumes.ts';
 import { withQuotas } from './messaging/quotas/handlers.ts';
 import { RetentionOutlook } from './messaging/retention/outlook.ts';
@@ -205,7 +204,7 @@ export class Broker {
       ...lost.handlers(),
       ...spreadHandlers(context, options.spreadsLeaders === true),
     });
-    this.#handlers = withListedBodies(this.bodies, withGroupUses(context, handlers));
+    this.#handlers = withGroupUses(context, handlers);
     this.#changes = new Changes(context, catalogue, this.#handlers);
     this.#follow(options.replica);
   }

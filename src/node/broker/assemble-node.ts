@@ -111,7 +111,6 @@ function groupSettings({ options, replica }: NodePorts) {
     // A directory that has seen a term may come from an earlier version, or from a restore.
     isFounder: isListed && replica.log.recovered.hardState.term === 0,
     joinsCatalogue: true,
-    raisesLevel: true,
     catalogueSilenceMsMax:
       options.settings['catalogue-silence-seconds'] * 1_000 || Number.POSITIVE_INFINITY,
     spreadsLeaders: options.settings['leader-spreading'] === 'on',

@@ -38,7 +38,7 @@ export const READERS = {
   clockSkewMs: 2_000,
   /** A classic client that got "no offset" asks where to start within this time. */
   startQuestionMs: 10_000,
-  /** How often a broadcasting member's start in a queue is checked again: the feature level may have risen. */
+  /** How often a broadcasting member's start in a queue is checked again. */
   recheckMs: 60_000,
 } as const;
 

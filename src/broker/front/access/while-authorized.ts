@@ -76,7 +76,7 @@ async function poll<T extends BrokerResponse | BrokerReply>(
   onAbort(gone, end);
   if (gone.aborted) end();
   const unwatch = gate.watch(principal, needs, end);
-  // The copy can lapse during the wait, and the leader of another group or of an older version checks no principal.
+  // The copy can lapse during the wait, and the leader of another group checks no principal.
   const authorizeAgain = () => gate.authorize(principal, needs, request, purposeOf(request));
   try {
     const answer = await run(ending.signal).catch(async (error: unknown) => {

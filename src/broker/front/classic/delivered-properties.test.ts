@@ -35,9 +35,8 @@ const recordOf = (message: typeof sent extends fc.Arbitrary<infer Sent> ? Sent :
 
 test('patching records is the same as decoding them and changing their properties', () => {
   fc.assert(
-    fc.property(fc.array(sent), fc.constantFrom(3, 4), (messages, level) => {
-      const removed = ['TIMER_DELAY_MS', level === 3 ? 'TRAN_MSG' : 'PGROUP'];
-      const node = { clusterName: 'shop', gateway: { local: { featureLevel: () => level } } };
+    fc.property(fc.array(sent), (messages) => {
+      const removed = ['TIMER_DELAY_MS', 'PGROUP'];
       const records = concatBytes(messages.map(recordOf));
       const wanted = decodeMessageRecords(records).map((message) => {
         const stays = (name: string) => message.sysFlag !== 0 || !removed.includes(name);
@@ -46,7 +45,7 @@ test('patching records is the same as decoding them and changing their propertie
       });
       const plain = (all: readonly { body: Uint8Array }[]) =>
         all.map((message) => ({ ...message, body: [...message.body] }));
-      deepEqual(plain(decodeMessageRecords(asDelivered(records, node))), plain(wanted));
+      deepEqual(plain(decodeMessageRecords(asDelivered(records, 'shop'))), plain(wanted));
     }),
   );
 });

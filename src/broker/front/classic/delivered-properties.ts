@@ -4,7 +4,6 @@
  */
 
 import { viewOf } from '../../../base/bytes.ts';
-import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import {
   formatProperties,
   MESSAGE_PROPERTY,
@@ -19,7 +18,6 @@ import {
   SYS_FLAG_AT,
   TOTAL_SIZE_AT,
 } from '../../../protocol/message/message-record.ts';
-import type { LocalView } from '../../common/broker-api.ts';
 
 /** The u16 length that precedes the properties. */
 const LENGTH_SIZE_BYTES = 2;
@@ -30,23 +28,17 @@ const nameBytes = (name: string): Uint8Array => Buffer.from([...Buffer.from(name
 const CLUSTER = nameBytes(MESSAGE_PROPERTY.cluster);
 /** This property would delay a received message again when a client sends it on. RocketMQ keeps it, but then ignores it. */
 const RELATIVE_DELAY = nameBytes(MESSAGE_PROPERTY.delayMs);
-const REMOVED = [RELATIVE_DELAY, nameBytes(MESSAGE_PROPERTY.producerGroup)];
-const REMOVED_BEFORE = [RELATIVE_DELAY, nameBytes(MESSAGE_PROPERTY.transactional)];
-
-export interface DeliveringNode {
-  readonly clusterName: string;
-  readonly gateway: { readonly local: Pick<LocalView, 'featureLevel'> };
-}
+/**
+ * Clients read the transaction id only from a message that has `TRAN_MSG`, and flag that message as a half message when
+ * they send it on. A real half message names its producer group, so a committed one is delivered without the group
+ * (incoming-message.ts).
+ */
+const PRODUCER_GROUP = nameBytes(MESSAGE_PROPERTY.producerGroup);
+const REMOVED = [RELATIVE_DELAY, PRODUCER_GROUP];
 
 /** Adds the cluster name where it is missing and fits, and removes what would hold the message back if it is sent on. */
-export function asDelivered(records: Uint8Array, node: DeliveringNode): Uint8Array {
+export function asDelivered(records: Uint8Array, clusterName: string): Uint8Array {
   if (records.length === 0) return records;
-  const { clusterName, gateway } = node;
-  const level = gateway.local.featureLevel?.() ?? 0;
-  // Clients read the transaction id only from a message that has `TRAN_MSG`, and flag that message as a half message when
-  // they send it on. A real half message names its producer group, so a committed one is delivered without the group
-  // (incoming-message.ts). Nodes before this level would not tell the two apart.
-  const removed = level >= LEVEL_OF.committedMark ? REMOVED : REMOVED_BEFORE;
   const added = Buffer.from(formatProperties(new Map([[MESSAGE_PROPERTY.cluster, clusterName]])));
   const view = viewOf(records);
   const layouts = layoutsOf(view);
@@ -61,7 +53,7 @@ export function asDelivered(records: Uint8Array, node: DeliveringNode): Uint8Arr
     from = end;
   };
   for (const layout of layouts) {
-    const { hasCluster, marks } = scan(records, layout, removed);
+    const { hasCluster, marks } = scan(records, layout);
     const stillWaits = (view.getInt32(layout.at + SYS_FLAG_AT) & SYS_FLAG.held) !== 0;
     const roomBytes = MESSAGE_RECORD_LIMITS.propertiesSizeBytesMax - layout.propertiesSizeBytes;
     const recordAt = to;
@@ -92,11 +84,7 @@ function layoutsOf(view: DataView): readonly MessageLayout[] {
   return layouts;
 }
 
-function scan(
-  records: Uint8Array,
-  { propertiesAt, propertiesSizeBytes }: MessageLayout,
-  removed: readonly Uint8Array[],
-) {
+function scan(records: Uint8Array, { propertiesAt, propertiesSizeBytes }: MessageLayout) {
   const propertiesEnd = propertiesAt + propertiesSizeBytes;
   const marks: { readonly start: number; readonly end: number }[] = [];
   let hasCluster = false;
@@ -104,7 +92,7 @@ function scan(
     // The last value may lack its terminator.
     while (end < propertiesEnd && records[end++] !== VALUE_END_BYTE);
     if (beginsWith(records, start, end, CLUSTER)) hasCluster = true;
-    for (const name of removed) {
+    for (const name of REMOVED) {
       if (beginsWith(records, start, end, name)) marks.push({ start, end });
     }
   }

@@ -39,7 +39,10 @@ export async function foundRecords(
     if (sizeBytes > FOUND.sizeBytesMax) break;
     const readable = await environment.bodies.one(message, 'classic');
     const { storeHost } = home ?? readable;
-    const record = asDelivered(encodePlacedRecord({ ...readable, storeHost }), environment);
+    const record = asDelivered(
+      encodePlacedRecord({ ...readable, storeHost }),
+      environment.clusterName,
+    );
     stampGroupNumber(record, groupNumbers[at] || (home?.groupNumber ?? 0));
     parts.push(record);
     sizeBytes += readable.body.length;
@@ -61,7 +64,7 @@ async function homeOf(
     return await ask(gateway, { kind: 'homeHost', topic }, context);
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
-    // The home has no leader or an older level. The messages matter more, and most queries reach its master.
+    // The home has no leader. The messages matter more, and most queries reach its master.
     return groupNumbers.some((number) => number !== 0) ? { storeHost } : null;
   }
 }

@@ -10,10 +10,10 @@ import {
   SYS_FLAG_AT,
 } from '../../../protocol/message/message-record.ts';
 import { isForeign } from '../../common/readable-bodies.ts';
-import { asDelivered, type DeliveringNode } from './delivered-properties.ts';
+import { asDelivered } from './delivered-properties.ts';
 import type { Environment } from './environment.ts';
 
-type Tools = Pick<Environment, 'bodies'> & DeliveringNode;
+type Tools = Pick<Environment, 'bodies' | 'clusterName'>;
 
 export interface PulledRecords {
   readonly records: Uint8Array;
@@ -29,13 +29,13 @@ export async function pulledRecords(
 ): Promise<PulledRecords> {
   const { bodies } = tools;
   if (storeHost === undefined && !needsExpansion(records)) {
-    return { records: asDelivered(records, tools), restOffset: null };
+    return { records: asDelivered(records, tools.clusterName), restOffset: null };
   }
   const messages = decodeMessageRecords(records);
   const fitting = await untilUnverified(await bodies.fit(messages, 'classic'), tools);
   const shown = storeHost === undefined ? fitting : fitting.map((each) => ({ ...each, storeHost }));
   return {
-    records: asDelivered(concatBytes(shown.map(encodePlacedRecord)), tools),
+    records: asDelivered(concatBytes(shown.map(encodePlacedRecord)), tools.clusterName),
     restOffset: messages[fitting.length]?.queueOffset ?? null,
   };
 }

@@ -31,8 +31,6 @@ export interface GroupContext extends LimitsInForce, WaitingConsumers {
   readonly replica: Replica;
   /** The name of this broker group. */
   readonly groupId: string;
-  /** The feature level rises by itself to that of the catalogue, once all members have started. */
-  readonly raisesLevel: boolean;
   /** The `ip:port` written into stored messages. */
   readonly storeHost: string;
   readonly state: DerivedState;

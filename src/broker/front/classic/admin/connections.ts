@@ -94,11 +94,7 @@ async function grpcClients(
     request,
     within(environment, peer, LIMITS.callMs),
   );
-  // Older nodes list all their clients.
-  const fitting = clients.filter(
-    ({ protocol, role }) => protocol === 'grpc' && role === wanted.grpcRole,
-  );
-  return [...new Map(fitting.map((each) => [each.clientId, each])).values()];
+  return [...new Map(clients.map((each) => [each.clientId, each])).values()];
 }
 
 function classicConnection({ address, heartbeat, program }: Peer) {

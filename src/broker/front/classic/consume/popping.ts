@@ -104,11 +104,11 @@ function watchConnection(
   });
 }
 
-async function answerOf(
+function answerOf(
   messages: readonly DeliveredMessage[],
   invisibleTime: number,
-  { bodies, brokerName, clock, clusterName, gateway }: Environment,
-): Promise<Answer> {
+  { brokerName, clock, clusterName }: Environment,
+): Answer {
   const popTime = clock.wallMs();
   const named = messages.map((message) => {
     const { attempt, queueId, queueOffset, storeHost, storeTimestampMs } = message;
@@ -121,13 +121,11 @@ async function answerOf(
     const properties = new Map(stored.properties).set(PROPERTY, name.join(' '));
     return { ...stored, properties, reconsumeTimes: attempt - 1 };
   });
-  // A leader of version 0.2.0 does not expand gzip. Messages that then do not fit are redelivered after their invisible time.
-  const fitting = await bodies.fit(named, 'classic');
-  const infos = queueInfosOf(messages.slice(0, fitting.length));
+  const infos = queueInfosOf(messages);
   return {
     ...OK,
     fields: { popTime, invisibleTime, reviveQid: 0, restNum: 0, ...infos },
-    body: asDelivered(Buffer.concat(fitting.map(encodeMessageRecord)), { clusterName, gateway }),
+    body: asDelivered(Buffer.concat(named.map(encodeMessageRecord)), clusterName),
   };
 }
 

@@ -1,7 +1,7 @@
 /**
  * A push consumer's poll can time out while its delivery still commits, for example under the next leader. The client
  * repeats an attempt id only if it got no answer at all, so it would never ask for those messages. They would hold up
- * their message groups for a minute, and below feature level 5 for hours.
+ * their message groups for a minute.
  *
  * The client's next poll here therefore uses the failed attempt's id, for which the leader repeats its deliveries.
  */

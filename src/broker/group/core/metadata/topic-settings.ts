@@ -70,23 +70,14 @@ export function topicSettingsOf(state: DerivedState, topic: string, change: AllT
   });
 }
 
-/** @throws BrokerError if a value is out of range, or the broker group's feature level is too low for it */
-export function checkTopicSettings(
-  change: AllTopicSettings,
-  brokerGroup: string,
-  level: number,
-): void {
+/** @throws BrokerError if a value is out of range */
+export function checkTopicSettings(change: AllTopicSettings): void {
   for (const setting of TOPIC_SETTING_LIST) {
-    const { name, option, since } = setting;
-    const value = Number(change[name] ?? 0);
-    if (value === 0) continue;
-    if (setting.form === 'duration') {
-      const { minMs, maxMs } = setting;
-      if (value < minMs || value > maxMs)
-        throw brokerError('topicSettingRange', { option, valueMs: value, minMs, maxMs });
-    }
-    if (level < since)
-      throw brokerError('topicSettingLevel', { option, since, brokerGroup, level });
+    const valueMs = Number(change[setting.name] ?? 0);
+    if (setting.form !== 'duration' || valueMs === 0) continue;
+    const { option, minMs, maxMs } = setting;
+    if (valueMs < minMs || valueMs > maxMs)
+      throw brokerError('topicSettingRange', { option, valueMs, minMs, maxMs });
   }
 }
 

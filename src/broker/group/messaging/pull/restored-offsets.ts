@@ -2,7 +2,7 @@
  * A restored broker group gives the offsets that it has lost to new messages. A running pull consumer is already past them,
  * and would skip those messages. So it is first sent back to its group's offset in the restored log.
  *
- * A log that was backed up at feature level 5 needs none of this: its restore has raised the epochs.
+ * Only a log that was restored below feature level 4 needs this. Every other restore has left a restore point, and rewound them.
  */
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import type { Term } from '../../../../base/units.ts';

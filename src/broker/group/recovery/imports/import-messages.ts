@@ -83,7 +83,7 @@ async function store(
     (each) => each.source === source && each.sourceQueueId === sourceQueueId,
   );
   if (known !== undefined && known.sourceNext !== expected) return false;
-  // The importer of 0.3.0 chooses another queue when the topic has gained queues at RocketMQ.
+  // A queue of RocketMQ stays in the queue in which its import began.
   const queueId = known?.queueId ?? request.queueId;
   gate.requireRoom();
   // RocketMQ lost messages that are here already: its offsets begin again before `expected`.

@@ -6,7 +6,6 @@
  * one with the newest copy then takes the catalogue over, and every broker group makes the same choice.
  */
 
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type {
   LossDeclareRequest,
   LossPlan,
@@ -116,13 +115,6 @@ export class Declarations {
           'forbidden',
           `Broker group ${name} has retired, and had nothing left to lose.`,
         );
-    }
-    for (const [name, { featureLevel }] of standings) {
-      if (featureLevel >= LEVEL_OF.lostGroups) continue;
-      throw new BrokerError(
-        'unsupported',
-        `This requires feature level ${LEVEL_OF.lostGroups}; broker group ${name} is at ${featureLevel}. See \`mq-raft cluster features --broker-group ${name}\`.`,
-      );
     }
     return standings;
   }

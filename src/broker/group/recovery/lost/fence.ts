@@ -1,7 +1,6 @@
 /** What each surviving broker group does when others are declared lost. */
 
 import { BROKER_GROUP_NAME } from '../../../../base/broker-group-name.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { ACCOUNT_LIMITS } from '../../../../protocol/requests/account.ts';
 import type { LossFenceRequest } from '../../../../protocol/requests/lost-groups.ts';
 import { incarnationOf } from '../../../../raft/incarnation.ts';
@@ -11,7 +10,7 @@ import { histories, partsOf } from '../../../../store/state/features/placement/h
 import { lostGroups, readingOf } from '../../../../store/state/features/placement/lost-groups.ts';
 import { type AnswerTo, BrokerError } from '../../../common/broker-api.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { commandRecord, FeatureNotYet } from '../../core/leader/proposer.ts';
+import { commandRecord } from '../../core/leader/proposer.ts';
 import { LOST_GROUPS } from './limits.ts';
 
 /** @throws BrokerError badRequest */
@@ -34,7 +33,6 @@ export async function fence(
     context,
     losses.map(({ brokerGroup }) => brokerGroup),
   );
-  if (state.featureLevel < LEVEL_OF.lostGroups) throw new FeatureNotYet();
   const records = losses.map((each) =>
     commandRecord({ kind: 'lossPut', ...each, isSettled: false }),
   );

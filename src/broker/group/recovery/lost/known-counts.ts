@@ -1,8 +1,3 @@
-/**
- * Nobody can ask a lost broker group what it had, so its present counts are kept elsewhere beforehand. The catalogue's
- * group keeps those of all others, and they keep its own. So the heir of a lost group has them. Only changes are written.
- */
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { GroupCounts, TopicCounts } from '../../../../protocol/requests/account.ts';
 import type { CountsReadRequest, CountsRow } from '../../../../protocol/requests/lost-groups.ts';
 import { incarnationOf } from '../../../../raft/incarnation.ts';
@@ -92,8 +87,7 @@ export class CountsKeeper {
 
   async #round(): Promise<number> {
     const { catalogue, clock, groupId, state } = this.#context;
-    if (state.featureLevel < LEVEL_OF.lostGroups || catalogue.home === null)
-      return LIMITS.countsPauseMs;
+    if (catalogue.home === null) return LIMITS.countsPauseMs;
     for (const { brokerGroup, heir } of [...state.rows(brokerGroups).rows()]) {
       const isNeeded =
         catalogue.isHere && state.rows(lostGroups).get({ brokerGroup })?.isSettled === false;

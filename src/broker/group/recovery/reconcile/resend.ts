@@ -8,7 +8,6 @@
 
 import { PhysicalOffset, type Term } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
 import { isHeld } from '../../../../protocol/message/message-record.ts';
 import { contentsOf } from '../../../../protocol/message-contents.ts';
@@ -57,7 +56,7 @@ const MAY_BE_RECALLED =
 
 interface Lost extends LostRecord {
   readonly contents: OutgoingMessage;
-  /** The record that it is stored. Below the level, there is none if another broker group has lost it. */
+  /** The record that it is stored. */
   readonly notes: readonly EncodedRecord[];
 }
 
@@ -102,7 +101,7 @@ class Resend {
   }
 
   async run(): Promise<readonly ResendOutcome[]> {
-    const all = lostOf(this.#request, this.#term, this.#context.state.featureLevel);
+    const all = lostOf(this.#request, this.#term);
     if (!this.#request.isDryRun) this.#context.gate.requireRoom();
     const elsewhere = await copiesElsewhere(
       this.#context,
@@ -296,9 +295,8 @@ function isOwn({ passedBy = [] }: LostResendRequest): boolean {
 }
 
 /** @throws BrokerError badRequest */
-function lostOf(request: LostResendRequest, term: Term, level: number): readonly Lost[] {
+function lostOf(request: LostResendRequest, term: Term): readonly Lost[] {
   const { lostTerm, messages, passedBy: [lostBy] = [] } = request;
-  const hasNote = lostBy === undefined || level >= LEVEL_OF.passedResends;
   const isOfFailover = isOwn(request) && request.lostGroup === undefined;
   if (isOfFailover && incarnationOf(lostTerm) >= incarnationOf(term)) {
     throw notLost(`the broker group has not failed over since term ${lostTerm}`);
@@ -316,6 +314,6 @@ function lostOf(request: LostResendRequest, term: Term, level: number): readonly
       to: message.physicalOffset,
       ...(lostBy !== undefined && { lostBy }),
     });
-    return { ...each, contents, notes: hasNote ? [note] : [] };
+    return { ...each, contents, notes: [note] };
   });
 }

@@ -4,7 +4,6 @@
  * messages are stored again in the fixed queues.
  */
 import { QueueOffset } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { encodeMessageRecord } from '../../../../protocol/message/message-record.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Addressee } from '../../../../store/state/features/holds/outbound.ts';
@@ -27,7 +26,7 @@ export async function passLeftBehind(
 ): Promise<number> {
   const { groupId, state } = context;
   const layout = state.layout(topic);
-  if (layout === null || state.featureLevel < LEVEL_OF.account) return 0;
+  if (layout === null) return 0;
   let owed: readonly string[] | undefined;
   let count = 0;
   for (const [queueId, { epoch, own, owner, spans }] of layout.queues.entries()) {

@@ -1,6 +1,5 @@
 /** Answers a restored broker group that takes its place in the cluster (rejoin.ts). */
 import { BROKER_GROUP_NAME } from '../../../../base/broker-group-name.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { SPAN_LIST_TOPICS_MAX } from '../../../../protocol/requests/rejoin.ts';
 import {
   historyOf,
@@ -55,9 +54,7 @@ export function rejoinHandlers(
         const spans = spansIn(state, topic);
         if (spans === null) return [];
         const inbound = inboundOf(state, topic);
-        const mayRepeat =
-          state.featureLevel >= LEVEL_OF.passedStreams &&
-          endedHoldsOf(state, topic, null).length > 0;
+        const mayRepeat = endedHoldsOf(state, topic, null).length > 0;
         return {
           ...spans,
           ...(inbound.length > 0 && { inbound }),

@@ -2,7 +2,6 @@
 
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type {
   CatalogueItem,
   CatalogueJoinRequest,
@@ -28,7 +27,6 @@ import { topicNotFound } from '../../core/metadata/metadata.ts';
 import type { Surroundings } from './head.ts';
 import { exists, itemOf, openPlacement, removalCommands, settingCommands } from './items.ts';
 import { CATALOGUE } from './limits.ts';
-import { haveLevel } from './override-writer.ts';
 import { differing, overrideCommands, settingsIn } from './overrides.ts';
 import { activeMembers } from './topic-shares.ts';
 
@@ -54,11 +52,6 @@ export class Admissions {
       if (known?.heir === '') return;
       if (known !== undefined) {
         const message = `Broker group ${brokerGroup} was retired. Give the new one another group-id.`;
-        throw new BrokerError('forbidden', message);
-      }
-      const active = members.flatMap((member) => (member.heir === '' ? member.brokerGroup : []));
-      if (brokerGroup.includes('@') && !haveLevel(this.#context, active, LEVEL_OF.roomNames)) {
-        const message = `Broker group ${brokerGroup} has an @ in its name, and joins when all others have feature level ${LEVEL_OF.roomNames}.`;
         throw new BrokerError('forbidden', message);
       }
       const numbers = members.map((member) => member.number);

@@ -292,6 +292,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
         requireCaller(signal);
         return { kind: 'catalogueOverridden', isStored: await this.overrides.put(request) };
       }),
+      // A catalogue of 0.6.0 asks this until it has read the feature level of this broker group.
       catalogueDetach: read(async ({ key, isDetached }) => {
         checkKeys([key]);
         await this.copy.catchUp();

@@ -1,6 +1,6 @@
 /**
  * Takes administrative changes to the catalogue, whichever broker group is asked. Another group passes the request on,
- * copies the result and answers for itself. So a command that asks every group, as those of 0.2.0 do too, hears of each
+ * copies the result and answers for itself. So a command that asks every group hears of each
  * group that lacks the change.
  *
  * An item that the group has in a form of its own gets the change here as well, as it did without a catalogue.
@@ -8,7 +8,6 @@
 
 import { levelOfSetting } from '../../../../protocol/cluster-settings.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { levelOfGroup } from '../../../../protocol/group-policy.ts';
 import { routeOf, traitsOf } from '../../../../protocol/requests/broker-requests.ts';
 import { isBaseless } from '../../../../store/state/features/catalogue/overrides.ts';
 import {
@@ -139,7 +138,8 @@ export class Changes {
       return this.#here(request, call);
     }
     // This group could not follow the change. The handler refuses.
-    if (state.featureLevel < levelToFollow(request)) return this.#here(request, call);
+    if (request.kind === 'settingPut' && state.featureLevel < levelOfSetting(request.key))
+      return this.#here(request, call);
     // The copy catches up first, so that nothing is passed to a catalogue with another history.
     await copy.catchUp();
     // A deletion must not begin long after its caller has given up.
@@ -226,11 +226,6 @@ export class Changes {
     const timeoutMs = Math.max(call.remainingMs / 2, call.remainingMs - CATALOGUE.replyMs);
     return this.#context.brokerGroups().ask(home, request, timeoutMs, call.signal);
   }
-}
-
-function levelToFollow(request: BrokerRequest): number {
-  if (request.kind === 'settingPut') return levelOfSetting(request.key);
-  return request.kind === 'groupChange' ? levelOfGroup(request) : 0;
 }
 
 function creates(request: BrokerRequest): boolean {

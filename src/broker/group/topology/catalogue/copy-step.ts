@@ -8,8 +8,6 @@
 
 import { assert } from '../../../../base/assert.ts';
 import { LogIndex } from '../../../../base/units.ts';
-import { levelOfGroup } from '../../../../protocol/group-policy.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { CatalogueItem } from '../../../../protocol/requests/catalogue.ts';
 import type { TopicPlacement } from '../../../../protocol/requests/placement.ts';
 import {
@@ -99,7 +97,7 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   const { topic } = itemOf(state, item.key);
   const follows =
     row === null
-      ? state.featureLevel >= LEVEL_OF.overrides && topic && hasDefaultSettings(state, topic)
+      ? topic && hasDefaultSettings(state, topic)
       : row.id === item.id && row.standing === STANDING.same;
   if (topic && follows && topic.queueCount > (wanted.topic?.queueCount ?? 0))
     wanted = withOverride(wanted, { queueCount: topic.queueCount });
@@ -143,12 +141,7 @@ function plainStep(copier: Copier, item: CatalogueItem, occasion: Occasion): Ste
   if (item.id === 0 && own.overrides !== undefined && isAutomaticGroup(state, own)) return step('');
   if (item.id === 0) return absenceStep(row, own, occasion);
   if (item.topic !== undefined) return topicStep(copier, row, own, item, occasion);
-  const level = levelOfGroup(item.group ?? {});
-  const needy = level === LEVEL_OF.groupPause ? 'a pause' : 'its policy';
-  const taken =
-    state.featureLevel < level
-      ? step(STANDING.kept, settingCommands(state, item), `${needy} needs level ${level}`)
-      : step(STANDING.same, settingCommands(state, item));
+  const taken = step(STANDING.same, settingCommands(state, item));
   if (item.membership !== undefined) return taken;
   // The item was deleted and created again since the last read. The deletion must not affect the new consumer group.
   if (

@@ -10,7 +10,6 @@ import { sharedRuns } from '../../../../base/shared-runs.ts';
 import type { Term } from '../../../../base/units.ts';
 import { SETTING_KEYS } from '../../../../protocol/cluster-settings.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type {
   CatalogueItem,
   CatalogueReadRequest,
@@ -176,7 +175,7 @@ export class Copy {
   /** Takes the settings that were copied while this group's feature level could not store them. */
   async takeSkippedSettings(): Promise<void> {
     const { state } = this.#context;
-    if (state.featureLevel < LEVEL_OF.settings || this.#head.row.phase !== 'following') return;
+    if (this.#head.row.phase !== 'following') return;
     const keys = this.#settingRows()
       .filter(({ key, standing }) => standing === STANDING.same && !exists(itemOf(state, key)))
       .map(({ key }) => key);

@@ -10,7 +10,6 @@ import type { Term } from '../../../../base/units.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { type Worded, worded } from '../../../../protocol/failures/reasons.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { CatalogueStandingRequest } from '../../../../protocol/requests/catalogue.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { NO_BASE } from '../../../../store/state/features/catalogue/overrides.ts';
@@ -23,8 +22,7 @@ import { brokerGroups } from '../../../../store/state/features/placement/broker-
 import { movingTopics } from '../../../../store/state/features/placement/planned-moves.ts';
 import { CATALOGUE_JOURNAL_MAX } from '../../../../store/state/limits.ts';
 import { type AnswerTo, BrokerError } from '../../../common/broker-api.ts';
-import { NEVER } from '../../../common/call-scope.ts';
-import { commandRecord, FeatureNotYet } from '../../core/leader/proposer.ts';
+import { commandRecord } from '../../core/leader/proposer.ts';
 import { HEAD_LOCK } from './copy.ts';
 import { isTheCatalogues } from './copy-step.ts';
 import { differs } from './differences.ts';
@@ -40,15 +38,9 @@ type Standing = Pick<AnswerTo<CatalogueStandingRequest>, 'home' | 'phase' | 'sen
 
 interface Survey {
   readonly standings: readonly Standing[];
-  /** Why some group cannot take part; null if all can. */
-  readonly obstacle: string | null;
   /** Why some group, which may have the catalogue, has not answered; null if all have. */
   readonly silence: string | null;
-  /** Some group has served below the feature level of the catalogue. A new one starts there, and proves nothing. */
-  readonly hasOlder: boolean;
 }
-
-const TOO_OLD = `is below feature level ${LEVEL_OF.catalogue}`;
 
 export function seniorityOf(state: DerivedState): number {
   if (state.topicCount() > 0) return 2;
@@ -67,7 +59,7 @@ export class Forming {
   /** Chooses a home and joins it, unless this group is alone or the one that the others choose. @throws BrokerError */
   async seek(): Promise<void> {
     const { groupId, proposer, state } = this.#context;
-    if (state.featureLevel < LEVEL_OF.catalogue || this.#others().length === 0) return;
+    if (this.#others().length === 0) return;
     const [term, before] = [proposer.requireTerm(), this.#head.row];
     if (before.phase !== 'none' && before.phase !== 'promised') return;
     const home = this.#choose(before, await this.#survey());
@@ -90,37 +82,22 @@ export class Forming {
 
   /**
    * A new group that applied a change on its own would keep it, such as a spread topic with the name of a fixed one. So
-   * the group first needs the answers of the others, unless one is too old for a catalogue.
+   * the group first needs the answers of the others.
    * @throws BrokerError
    */
   async seekIfNew(): Promise<void> {
-    const { groupId, raisesLevel, state } = this.#context;
-    // The first level is recorded once all members have started. A group that then stays below level 3 never joins.
-    const isStarting = () => raisesLevel && state.admin.featureLevel === 0;
-    const mayJoin = isStarting() || state.featureLevel >= LEVEL_OF.catalogue;
-    if (this.#joining() !== 'new' || !mayJoin || this.#others().length === 0) return;
-    const { hasOlder, silence, standings } = await this.#survey();
+    if (this.#joining() !== 'new' || this.#others().length === 0) return;
+    const { silence, standings } = await this.#survey();
     // A group that has served founds the catalogue when this group joins. That group's users must reach this one too.
-    const elder = hasOlder ? undefined : standings.find(({ seniority }) => seniority > 0);
-    const home =
-      standings.find(({ phase }) => phase === 'home' || hasJoined(phase))?.home ??
-      elder?.brokerGroup;
-    if (home === undefined) {
-      if (silence !== null && !hasOlder) throw notYet(silence);
-      return;
-    }
-    await this.#head.until(() => !isStarting(), CATALOGUE.questionMs, NEVER);
-    if (isStarting()) {
-      const why = worded('nodesNotStarted');
-      throw brokerError('catalogueCopyFailing', { brokerGroup: groupId, home, why });
-    }
-    await this.seek();
+    const hasElder = standings.some(({ seniority }) => seniority > 0);
+    const hasHome = standings.some(({ phase }) => phase === 'home' || hasJoined(phase));
+    if (hasHome || hasElder) await this.seek();
+    else if (silence !== null) throw notYet(silence);
   }
 
   /** Does nothing if this group has the catalogue. @throws BrokerError if the group may not found one */
   async found(): Promise<void> {
     const { groupId, locks, proposer, state, time } = this.#context;
-    if (state.featureLevel < LEVEL_OF.catalogue) throw new FeatureNotYet();
     await locks.withLock(HEAD_LOCK, async () => {
       const [term, { phase, home }] = [proposer.requireTerm(), this.#head.row];
       if (phase === 'home') return;
@@ -128,8 +105,8 @@ export class Forming {
       if ((await this.#context.brokerGroups().refresh?.()) === false) {
         throw notYet(worded('groupsUnlisted'));
       }
-      const { standings, obstacle } = await this.#survey();
-      if (obstacle !== null) throw notYet(obstacle);
+      const { standings, silence } = await this.#survey();
+      if (silence !== null) throw notYet(silence);
       const other = standings.find((each) => each.phase !== 'promised' || each.home !== groupId);
       if (other !== undefined)
         throw notYet(worded('hasNotChosenHome', { brokerGroup: other.brokerGroup, home: groupId }));
@@ -222,13 +199,13 @@ export class Forming {
     return overrideCommands(state, key, JSON.stringify([NO_BASE, ...pairs]));
   }
 
-  #choose(own: CatalogueHead, { standings, obstacle }: Survey): string {
+  #choose(own: CatalogueHead, { standings, silence }: Survey): string {
     const { groupId, state } = this.#context;
     const living =
       standings.find(({ phase }) => phase === 'home')?.brokerGroup ??
       standings.find(({ phase, home }) => hasJoined(phase) && home !== groupId)?.home;
     if (living !== undefined) return living;
-    if (obstacle !== null) throw notYet(obstacle);
+    if (silence !== null) throw notYet(silence);
     const self = { brokerGroup: groupId, ...own, seniority: seniorityOf(state) };
     const all = [self, ...standings].sort((a, b) => (a.brokerGroup < b.brokerGroup ? -1 : 1));
     const free = all.filter(({ phase }) => phase === 'none');
@@ -265,30 +242,18 @@ export class Forming {
 
   async #survey(others = this.#others()): Promise<Survey> {
     const request = { kind: 'catalogueStanding', withDifferences: false } as const;
-    let hasOlder = false;
-    let silence: string | null = null;
     const answers = await mapBounded(others, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
-      const tooOld = (hasServed: boolean): string => {
-        hasOlder ||= hasServed;
-        return `${brokerGroup} ${TOO_OLD}`;
-      };
       try {
         const groups = this.#context.brokerGroups();
-        const answer = await groups.ask(brokerGroup, request, CATALOGUE.questionMs);
-        if (answer.featureLevel >= LEVEL_OF.catalogue) return { ...answer, brokerGroup };
-        return tooOld(answer.seniority > 0);
+        return { ...(await groups.ask(brokerGroup, request, CATALOGUE.questionMs)), brokerGroup };
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;
-        if (error.code === 'unsupported') return tooOld(true);
-        silence = `${brokerGroup}: ${error.message}`;
-        return silence;
+        return `${brokerGroup}: ${error.message}`;
       }
     });
     return {
       standings: answers.filter((answer) => typeof answer !== 'string'),
-      hasOlder,
-      silence,
-      obstacle: answers.find((answer) => typeof answer === 'string') ?? null,
+      silence: answers.find((answer) => typeof answer === 'string') ?? null,
     };
   }
 }

@@ -1,7 +1,6 @@
 /** Reads an item of the catalogue from the ordinary tables, and makes the commands that write one. */
 
 import { delayFieldsOf } from '../../../../protocol/group-policy.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { MESSAGE_TYPES } from '../../../../protocol/message/message-types.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES, type QuotaKey } from '../../../../protocol/quota.ts';
 import type { CatalogueItem } from '../../../../protocol/requests/catalogue.ts';
@@ -149,13 +148,11 @@ export function settingCommands(state: DerivedState, item: CatalogueItem): reado
   if (group !== undefined) {
     const { maxAttempts, fifo, isExclusive, isPaused = false, ...rest } = group;
     const { delaysMs = [], isWildcard, ...policy } = rest;
-    const options = state.featureLevel >= LEVEL_OF.groupOptions && {
+    const options = {
       ...(delaysMs.length > 0 && { delaysMs }),
       ...(isWildcard && { isWildcard }),
     };
-    const needsPause =
-      state.featureLevel >= LEVEL_OF.groupPause &&
-      (isPaused || state.group(name)?.isPaused === true);
+    const needsPause = isPaused || state.group(name)?.isPaused === true;
     return [
       { kind: 'groupPut', group: name, maxAttempts, fifo, atMs },
       { kind: 'groupPolicyPut', group: name, ...policy, ...options },
@@ -164,13 +161,11 @@ export function settingCommands(state: DerivedState, item: CatalogueItem): reado
     ];
   }
   if (user !== undefined) return userCommands(name, user, atMs);
-  if (item.setting !== undefined) {
-    const put = { kind: 'settingPut', key: name, value: item.setting, topic: '' } as const;
-    return state.featureLevel < LEVEL_OF.settings ? [] : [put];
-  }
+  if (item.setting !== undefined)
+    return [{ kind: 'settingPut', key: name, value: item.setting, topic: '' }];
   if (membership !== undefined) {
     const put = { kind: 'brokerGroupPut', brokerGroup: name, ...membership } as const;
-    if (item.loss === undefined || state.featureLevel < LEVEL_OF.lostGroups) return [put];
+    if (item.loss === undefined) return [put];
     return [{ kind: 'lossPut', brokerGroup: name, ...item.loss, isSettled: false }, put];
   }
   const quota = quotaKeyOf(name);
@@ -199,7 +194,7 @@ function topicCommands(
     const exempt = isClassicExempt && { isClassicExempt };
     commands.push({ kind: 'topicTypesPut', topic, messageTypes, ...exempt });
   }
-  if (state.featureLevel < LEVEL_OF.settings || wanted.settings === had?.settings) return commands;
+  if (wanted.settings === had?.settings) return commands;
   const pairsOf = (text?: string) => text?.split(' ').map((pair) => pair.split('=')) ?? [];
   const puts = [...pairsOf(had?.settings).map(([key]) => [key]), ...pairsOf(wanted.settings)];
   for (const [key = '', value = ''] of puts) {

@@ -1,7 +1,6 @@
 /** The catalogue's group changes the overrides of an item (overrides.ts). No other broker group has to answer. */
 
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type {
   CatalogueItem,
   CatalogueOverrideRequest,
@@ -9,7 +8,6 @@ import type {
 import { NO_BASE } from '../../../../store/state/features/catalogue/overrides.ts';
 import { splitKey } from '../../../../store/state/features/catalogue/tables.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
-import { readingOf } from '../../../../store/state/features/placement/lost-groups.ts';
 import { METADATA_LIMITS } from '../../../common/limits/metadata.ts';
 import { checkGroupName, checkTopicName } from '../../../common/names.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
@@ -29,22 +27,6 @@ import {
 } from './overrides.ts';
 import { activeMembers } from './topic-shares.ts';
 
-/** Whether this broker group and those are known to have the feature level. */
-export function canStoreOverrides(context: Surroundings, names: readonly string[]): boolean {
-  return haveLevel(context, names, LEVEL_OF.overrides);
-}
-
-/** Whether this broker group and the named ones are known to have the feature level. */
-export function haveLevel(
-  { groupId, state }: Surroundings,
-  names: readonly string[],
-  level: number,
-): boolean {
-  const levelOf = (name: string) =>
-    name === groupId ? state.featureLevel : (readingOf(state.tables, name)?.featureLevel ?? 0);
-  return [groupId, ...names].every((name) => levelOf(name) >= level);
-}
-
 type Edit = (had: Override, brokerGroup: string) => Override;
 
 export class OverrideWriter {
@@ -54,7 +36,7 @@ export class OverrideWriter {
     this.#context = context;
   }
 
-  /** @returns false: the item has left the catalogue since the broker group copied it, or a member is below the level */
+  /** @returns false: the item has left the catalogue since the broker group copied it */
   put(request: CatalogueOverrideRequest): Promise<boolean> {
     const { brokerGroup, form, id, isDeleted, key, names } = request;
     const wanted = picked(settingsIn(form), names);
@@ -68,8 +50,6 @@ export class OverrideWriter {
       const item = itemOf(state, key);
       if (id === 0 ? !isGroup : item.id !== id) return false;
       if (!isGroup && (item.topic === undefined || isDeleted)) return false;
-      if (item.id === 0 && !canStoreOverrides(this.#context, activeMembers(this.#context)))
-        return false;
       const given = picked(
         wanted,
         Object.keys(settingsIn(isGroup ? { group: DEFAULT_GROUP } : item)),

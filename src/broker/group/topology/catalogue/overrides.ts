@@ -4,7 +4,6 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { delayFieldsOf } from '../../../../protocol/group-policy.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { CatalogueItem } from '../../../../protocol/requests/catalogue.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
@@ -68,11 +67,9 @@ export function checkTakesDeadLetters(state: DerivedState, topic: string): void 
   throw new BrokerError('badRequest', `Topic "${topic}" is fixed, and ${why}. Choose another.`);
 }
 
-/** No command if this log has them already, or cannot store them yet. */
+/** No command if this log has them already. */
 export function overrideCommands(state: DerivedState, key: string, json = ''): readonly Command[] {
-  const isDue =
-    state.featureLevel >= LEVEL_OF.overrides && json !== overridesTextOf(state.tables, key);
-  return isDue ? [{ kind: 'overridesPut', key, json }] : [];
+  return json === overridesTextOf(state.tables, key) ? [] : [{ kind: 'overridesPut', key, json }];
 }
 
 export function picked(from: object, names: readonly string[]): Override {

@@ -2,28 +2,21 @@
  * Changes that RocketMQ's tools address to one broker. They act on the asked broker group alone. A tool that means the
  * cluster asks every group in turn, and the groups are equal again at the end.
  *
- * A change becomes an override in the catalogue (overrides.ts), which the group then copies. Below that feature level, or
- * if the group has kept its own form since it joined, it detaches the item and changes it itself. The catalogue's own
- * group then has the others detach theirs, so they all must answer.
+ * A change becomes an override in the catalogue (overrides.ts), which the group then copies. A group that has kept its own
+ * form since it joined detaches the item instead, and changes it itself.
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { mapBounded } from '../../../../base/map-bounded.ts';
-import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { worded } from '../../../../protocol/failures/reasons.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
-import { isBaseless } from '../../../../store/state/features/catalogue/overrides.ts';
 import {
   catalogueItems,
   itemKey,
   STANDING,
 } from '../../../../store/state/features/catalogue/tables.ts';
-import {
-  BrokerError,
-  type BrokerRequest,
-  type BrokerResponse,
-  type TopicChangeRequest,
+import type {
+  BrokerRequest,
+  BrokerResponse,
+  TopicChangeRequest,
 } from '../../../common/broker-api.ts';
 import { isReservedKind } from '../../../common/names.ts';
 import { requireCaller } from '../../../common/slices.ts';
@@ -34,8 +27,6 @@ import type { Catalogue } from './catalogue.ts';
 import { isConfiguredGroup } from './copy-step.ts';
 import type { Surroundings } from './head.ts';
 import { exists, itemOf } from './items.ts';
-import { CATALOGUE } from './limits.ts';
-import { canStoreOverrides } from './override-writer.ts';
 import {
   DEFAULT_GROUP,
   differing,
@@ -75,7 +66,6 @@ export class ScopedChanges {
     // The handler refuses.
     if (successorOf(this.#context, request) !== null) return this.#here(request, call);
     if (request.kind === 'settingPut') return this.#confirmSetting(request, call);
-    if (this.#context.state.featureLevel < LEVEL_OF.scopedChanges) return tooEarly(request);
     if (catalogue.isHere) await catalogue.requireSole();
     if (request.kind === 'topicChange') return this.#changeTopic(request, call);
     if (request.kind === 'topicDelete') return this.#deleteTopic(request, call);
@@ -92,7 +82,6 @@ export class ScopedChanges {
   async deleteGroup(request: OfKind<'groupDelete'>, call: ServeContext): Promise<BrokerResponse> {
     const { copy, isHere, overrides } = this.#catalogue;
     const key = itemKey('group', request.group);
-    if (!this.#canOverride(key)) return this.#changeDetached(key, request, call);
     if (isHere) return overrides.deleteHere(key, () => this.#here(request, call));
     const answer = await this.#here(request, call);
     if ('isReplaced' in answer) return answer;
@@ -106,8 +95,7 @@ export class ScopedChanges {
   /** @returns null unless the catalogue's group gives the item its base */
   async #createHere(key: string, request: OfKind<'groupChange'>, call: ServeContext) {
     const { admissions, isHere, overrides } = this.#catalogue;
-    if (!isHere || hasBase(itemOf(this.#context.state, key)) || !this.#canOverride(key))
-      return null;
+    if (!isHere || hasBase(itemOf(this.#context.state, key))) return null;
     // An invalid request must leave no record.
     await this.#here({ ...request, dryRun: true }, call);
     const { held, silent } = await admissions.survey(key, true);
@@ -119,21 +107,16 @@ export class ScopedChanges {
     return overrides.createHere(key, forms, () => this.#here(request, call));
   }
 
-  #canOverride(key: string): boolean {
-    const { head, isHere } = this.#catalogue;
-    if (isBaseless(itemOf(this.#context.state, key).overrides)) return true;
-    return canStoreOverrides(this.#context, isHere ? this.#others() : [head.row.home]);
-  }
-
-  async #changeDetached(key: string, request: ScopedRequest, call: ServeContext) {
-    const catalogue = this.#catalogue;
-    const change = () => this.#here(request, call);
-    if (request.kind === 'topicChange' && !(await this.#wouldChange(request, call)))
-      return change();
-    if (catalogue.isHere) return this.#whileDetached(key, change);
-    const answer = await change();
-    await catalogue.detach(key);
-    if (request.kind !== 'groupDelete') await catalogue.copy.revisit([key], 'compare');
+  async #changeDetached(
+    key: string,
+    request: OfKind<'topicChange' | 'groupChange'>,
+    call: ServeContext,
+  ) {
+    const isChange = request.kind === 'groupChange' || (await this.#wouldChange(request, call));
+    const answer = await this.#here(request, call);
+    if (!isChange) return answer;
+    await this.#catalogue.detach(key);
+    await this.#catalogue.copy.revisit([key], 'compare');
     return answer;
   }
 
@@ -154,7 +137,7 @@ export class ScopedChanges {
     const key = itemKey('topic', topic);
     const isAutomatic =
       state.topic(topic) !== null && state.rows(catalogueItems).get({ key }) === null;
-    if (isAutomatic && !isReservedKind(topic) && this.#canOverride(key)) {
+    if (isAutomatic && !isReservedKind(topic)) {
       await this.#here({ ...request, isDryRun: true }, call);
       await this.#enter(key, 'changed', call);
     }
@@ -186,7 +169,7 @@ export class ScopedChanges {
     const own = itemOf(state, key);
     const isNew = request.kind === 'groupChange' && !isConfiguredGroup(state, own);
     const isFollowed = state.rows(catalogueItems).get({ key })?.standing === STANDING.same;
-    if (!(isNew || isFollowed) || !this.#canOverride(key)) return null;
+    if (!(isHere || isNew || isFollowed)) return null;
     const dry = request.kind === 'topicChange' ? { isDryRun: true } : { dryRun: true };
     const checked = await this.#here({ ...request, ...dry }, call);
     const named = namedBy(request, own);
@@ -218,16 +201,10 @@ export class ScopedChanges {
   }
 
   /** The catalogue lists a topic as closed in the groups that lack it. */
-  async #enter(key: string, why: 'created' | 'changed', call: ServeContext): Promise<void> {
-    const scoped = this.#canOverride(key) ? why : undefined;
+  async #enter(key: string, scoped: 'created' | 'changed', call: ServeContext): Promise<void> {
     const request = { ...TAKE, key, from: this.#context.groupId, scoped };
-    try {
-      if (this.#catalogue.isHere) await this.#catalogue.admissions.take(request);
-      else await this.#askCatalogue(request, call);
-    } catch (error) {
-      // Below feature level 5, the topic stays unlisted while a group is down. It is served all the same.
-      if (scoped || !(error instanceof BrokerError) || error.code !== 'timeout') throw error;
-    }
+    if (this.#catalogue.isHere) await this.#catalogue.admissions.take(request);
+    else await this.#askCatalogue(request, call);
   }
 
   async #deleteTopic(
@@ -251,32 +228,6 @@ export class ScopedChanges {
     const request = { kind: 'topicPurgePlan', topic } as const;
     const { plans } = await this.#handlers.topicPurgePlan.answer(request, call);
     return plans[0]!; // a broker group makes one plan
-  }
-
-  /** Every group must answer before the change. Afterwards each compares its form with the catalogue's. */
-  async #whileDetached(key: string, change: () => Promise<BrokerResponse>) {
-    try {
-      for (const failure of await this.#askOthers({ ...DETACH, key })) throw failure;
-      return await change();
-    } finally {
-      // A group that misses this compares at the next change of the item.
-      await this.#askOthers({ ...DETACH, key, isDetached: false });
-    }
-  }
-
-  /** @returns the failures */
-  async #askOthers(request: BrokerRequest): Promise<readonly BrokerError[]> {
-    const failures = await mapBounded(this.#others(), GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
-      try {
-        await this.#context.brokerGroups().ask(brokerGroup, request, CATALOGUE.questionMs);
-        return [];
-      } catch (error) {
-        if (!(error instanceof BrokerError)) throw error;
-        const { message, reason } = worded('changeNeedsGroup', { brokerGroup, why: error });
-        return [new BrokerError(error.code, message, { reason })];
-      }
-    });
-    return failures.flat();
   }
 
   #isListed(key: string): boolean {
@@ -304,15 +255,4 @@ export class ScopedChanges {
   }
 }
 
-const DETACH = { kind: 'catalogueDetach', isDetached: true } as const;
 const TAKE = { kind: 'catalogueTake', mayReplace: false } as const;
-
-/** Groups of an older version follow every change of the catalogue. Settings then change everywhere, as they did. */
-function tooEarly(request: OfKind<Exclude<Kind, 'settingPut'>>): null {
-  if (request.kind === 'topicChange' || request.kind === 'groupChange') return null;
-  const command =
-    request.kind === 'topicDelete'
-      ? `topic delete ${request.topic}`
-      : `group delete ${request.group}`;
-  throw brokerError('scopedDeletionTooEarly', { level: LEVEL_OF.scopedChanges, command });
-}

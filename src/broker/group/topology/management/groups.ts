@@ -2,12 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../../../base/assert.ts';
-import {
-  delayFieldsOf,
-  delaysProblem,
-  levelOfGroup,
-  retryOf,
-} from '../../../../protocol/group-policy.ts';
+import { delayFieldsOf, delaysProblem, retryOf } from '../../../../protocol/group-policy.ts';
 import type { GroupConfig } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
 import { exclusiveGroups } from '../../../../store/state/features/lite/lite-choices.ts';
@@ -28,7 +23,7 @@ import {
 import { forEachInSlices } from '../../../common/slices.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { timeAndActor } from '../../core/leader/account-fields.ts';
-import { commandRecord, FeatureNotYet } from '../../core/leader/proposer.ts';
+import { commandRecord } from '../../core/leader/proposer.ts';
 import { prepareGroupDeletion } from '../../core/leader/stepwise-removal.ts';
 import { describeGroup, describeQueues } from '../../core/metadata/group-description.ts';
 import { ownTopicsOf, topicsConsumedBy } from '../../core/metadata/group-topics.ts';
@@ -146,7 +141,6 @@ export class Groups {
     }
     const wasPaused = before?.isPaused === true;
     const { isPaused = wasPaused } = change;
-    if (this.#context.state.featureLevel < levelOfGroup(change)) throw new FeatureNotYet();
     if (isPaused !== wasPaused) commands.push({ kind: 'groupPausePut', group, isPaused });
     if (isDeepStrictEqual(policy, had)) return commands;
     return [...commands, { kind: 'groupPolicyPut', group, ...policy }];

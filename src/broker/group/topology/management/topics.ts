@@ -3,7 +3,6 @@
 import { assert } from '../../../../base/assert.ts';
 import { QueueOffset, type Term } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { acceptedTypes } from '../../../../protocol/message/message-types.ts';
 import {
   messageCountOf,
@@ -11,14 +10,9 @@ import {
   type TopicPutRequest,
 } from '../../../../protocol/requests/topics.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
-import {
-  ALL_TOPIC_SETTINGS,
-  type AllTopicSettings,
-  TOPIC_SETTING_LIST,
-} from '../../../../protocol/topic-settings.ts';
+import { ALL_TOPIC_SETTINGS, type AllTopicSettings } from '../../../../protocol/topic-settings.ts';
 import type { DerivedState, TopicConfig } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
-import { readingOf } from '../../../../store/state/features/placement/lost-groups.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import type { AnswerTo, TopicChangeRequest, TopicDescription } from '../../../common/broker-api.ts';
 import {
@@ -43,8 +37,6 @@ import {
   topicSettingsOf,
 } from '../../core/metadata/topic-settings.ts';
 import { chosenTypes, isClassicExempt } from '../../messaging/produce/message-type.ts';
-import { CATALOGUE } from '../catalogue/limits.ts';
-import { activeMembers } from '../catalogue/topic-shares.ts';
 import { checkFixedCreation, fixedPlacement, withReservedName } from '../moves/create-fixed.ts';
 import { periodCommands, untilOwnerKnows } from './period-change.ts';
 
@@ -78,9 +70,8 @@ export class Topics {
     checkTopicName(topic);
     const hasPeriod = (change.onceMs ?? 0) > 0;
     const mayFix = (change.isFixed === true || hasPeriod) && change.mayCreate;
-    checkTopicSettings(change, this.#context.groupId, state.featureLevel);
+    checkTopicSettings(change);
     if (mayFix || hasPeriod) await this.#requireCatalogue(topic);
-    if (TOPIC_SETTING_LIST.some(({ name }) => change[name])) await this.#checkOtherLevels(change);
     const isNew = await this.#serialized(topic, async () => {
       const term = proposer.requireTerm();
       if (!mayFix || state.topic(topic) !== null) return this.#write(term, change, null);
@@ -150,20 +141,6 @@ export class Topics {
     throw brokerError('topicDiffers', { topic, brokerGroup: groupId });
   }
 
-  /** A broker group at a lower feature level would copy a setting without enforcing it. */
-  async #checkOtherLevels(change: TopicChangeRequest): Promise<void> {
-    const { groupId, state } = this.#context;
-    const check = async (name: string): Promise<void> => {
-      const knownLevel = readingOf(state.tables, name)?.featureLevel ?? 0;
-      if (name === groupId || knownLevel >= state.featureLevel) return;
-      const { featureLevel } = await this.#context
-        .brokerGroups()
-        .ask(name, { kind: 'catalogueStanding', withDifferences: false }, CATALOGUE.questionMs);
-      checkTopicSettings(change, name, featureLevel);
-    };
-    await Promise.all(activeMembers(this.#context).map(check));
-  }
-
   /** A change must see the previous one: `topicPut` includes the permission, and the retention limits bound each other. */
   #serialized<T>(topic: string, change: () => Promise<T>): Promise<T> {
     // All other lock names contain a blank.
@@ -184,7 +161,7 @@ export class Topics {
     const put = this.#context.metadata.topicPut(topic, queueCount, change.permission);
     const { keepsUnconsumed, ...others } = change;
     const keeping = this.#context.metadata.keepDefault.commandsFor(topic, keepsUnconsumed);
-    checkTopicSettings(change, this.#context.groupId, this.#context.state.featureLevel);
+    checkTopicSettings(change);
     const declared = topicSettingCommands(this.#context.state, topic, others);
     const commands = [
       ...(put === null ? [] : [put]),
@@ -254,11 +231,10 @@ export class Topics {
     return appender.exclusively(topic, async () => {
       const term = proposer.requireTerm();
       await prepareTopicDeletion(this.#context, term, topic, actor);
-      const keeps = state.featureLevel >= LEVEL_OF.formerQueues && { keepsFormerQueues: true };
       const command = {
         kind: 'topicDelete',
         topic,
-        ...keeps,
+        keepsFormerQueues: true,
         ...timeAndActor(this.#context, actor),
       } as const;
       const result = await proposer.proposeCommand(term, command);

@@ -4,7 +4,6 @@
  * Invariant: a group is judged and its deletion is proposed in the same turn, while its uses and changes wait.
  */
 
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { QUOTA_MEASURES } from '../../../../protocol/quota.ts';
 import {
   type GroupPruneRequest,
@@ -24,7 +23,7 @@ import { checkGroupName, retryTopicOf } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { timeAndActor } from '../../core/leader/account-fields.ts';
-import { commandRecord, FeatureNotYet } from '../../core/leader/proposer.ts';
+import { commandRecord } from '../../core/leader/proposer.ts';
 import { prepareGroupDeletion } from '../../core/leader/stepwise-removal.ts';
 import { describeGroup, describeQueues } from '../../core/metadata/group-description.ts';
 import { groupsReading, ownTopicsOf, topicsConsumedBy } from '../../core/metadata/group-topics.ts';
@@ -104,7 +103,6 @@ export class UnusedGroups {
   }
 
   #checkRequest(unusedForMs: number): void {
-    if (this.#context.state.featureLevel < LEVEL_OF.groupUse) throw new FeatureNotYet();
     if (unusedForMs >= UNUSED_MS_MIN) return;
     throw new BrokerError(
       'badRequest',

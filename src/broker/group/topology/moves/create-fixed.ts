@@ -3,7 +3,6 @@
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { isReservedKind } from '../../../common/names.ts';
@@ -49,15 +48,13 @@ export async function withReservedName<T>(
 }
 
 async function reserveIn(context: GroupContext, brokerGroup: string, topic: string): Promise<void> {
-  const { brokerGroups, groupId, state } = context;
-  if (brokerGroup === groupId || state.featureLevel < LEVEL_OF.reservations) return;
+  const { brokerGroups, groupId } = context;
+  if (brokerGroup === groupId) return;
   try {
     const request = { kind: 'topicReserve', topic } as const;
     if ((await brokerGroups().ask(brokerGroup, request, MOVES.callMs)).isFree) return;
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
-    // A group below the feature level is only surveyed.
-    if (error.code === 'unsupported') return;
     throw brokerError('nameNotReserved', { topic, brokerGroup, why: error });
   }
   throw existsSpread(topic);

@@ -5,7 +5,6 @@
  * So a new leader catches up with the groups' own spans, one epoch in each round.
  */
 
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { Wait } from '../../../../protocol/requests/moves.ts';
 import type { Span } from '../../../../protocol/requests/placement.ts';
 import { brokerGroups } from '../../../../store/state/features/placement/broker-groups.ts';
@@ -99,8 +98,8 @@ function waitsBeforeSeal(
   return [from, to]
     .filter((group) => (held.get(group)?.onceMs ?? 0) !== onceMs)
     .map((group) => ({
-      what: `broker group ${group} to apply the period of ${topic}, which requires feature level ${LEVEL_OF.once}`,
-      remedy: 'finish its upgrade, or see mq-raft catalogue show',
+      what: `broker group ${group} to apply the period of ${topic}`,
+      remedy: 'mq-raft catalogue show',
     }));
 }
 

@@ -1,7 +1,6 @@
 /** What a broker group tells the catalogue's leader about its topics. Nothing here writes. */
 
 import { QueueOffset } from '../../../../base/units.ts';
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { Holding, Holdings, TopicLoad } from '../../../../protocol/requests/moves.ts';
 import { isFixed, type QueueLayout } from '../../../../protocol/topic-layout.ts';
 import type {
@@ -189,8 +188,7 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
     transactionCount: heldCountOf(state, topic, transaction, parked),
     ...(progressOf(state, topic).length > 0 && { isImported: true }),
     ...(unexportedCount > 0 && { unexportedCount }),
-    // Below its feature level, a broker group has a copy of the period that it cannot enforce.
-    ...(once.onceMs > 0 && state.featureLevel >= LEVEL_OF.once && once),
+    ...(once.onceMs > 0 && once),
     outboundCount: heldCountOf(state, topic, outbound),
     keptMs: config.minRetentionMs > 0 ? Math.max(0, Math.ceil(keptMs)) : 0,
   };

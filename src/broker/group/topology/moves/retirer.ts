@@ -287,8 +287,7 @@ export class Retirer {
       return null;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      const remedy = error.code === 'unsupported' ? `upgrade the nodes of ${brokerGroup}` : '';
-      return { what: `the account of ${brokerGroup} (${error.message})`, remedy };
+      return { what: `the account of ${brokerGroup} (${error.message})`, remedy: '' };
     }
   }
 

@@ -63,11 +63,7 @@ export class SubscriptionSync implements LeaderTask {
         if (change.kind === 'topic') this.#note(({ topics }) => topics?.add(change.name));
       }
     });
-    let { featureLevel } = state;
     replica.onApplied((_entry, results) => {
-      // A higher level can have more to tell.
-      if (featureLevel !== state.featureLevel) this.#noteAll();
-      featureLevel = state.featureLevel;
       // A broker group that begins to leave knows the subscriptions already.
       if (results.some((each) => each.kind === 'brokerGroupPut' && !each.isLeaving))
         this.#noteAll();

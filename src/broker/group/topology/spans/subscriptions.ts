@@ -3,7 +3,6 @@
  * consume a topic. So a group that takes a topic over learns them first, even if their consumers are stopped.
  */
 
-import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type {
   SubscriptionsTellRequest,
   ToldSubscription,
@@ -83,7 +82,6 @@ export function subscriptionsOf(state: DerivedState, topic: string) {
  */
 export function sharedIdOf(state: DerivedState, topic: string): number | null {
   const parent = topicOfLiteHome(topic);
-  if (parent !== null && state.featureLevel < LEVEL_OF.lostGroups) return null;
   if (groupOfRetryTopic(topic) !== null || state.topic(parent ?? topic) === null) return null;
   return itemIdOf(state, 'topic', parent ?? topic);
 }
@@ -197,9 +195,7 @@ function hasTurnedToClustering(state: DerivedState, told: ToldSubscription): boo
   return !hasClusteringReader(state, told.group, told.topic);
 }
 
-/** Below the feature level that records readers, assumes that there is one. */
 function hasClusteringReader(state: DerivedState, group: string, topic: string): boolean {
-  if (state.featureLevel < LEVEL_OF.readers) return true;
   const reader = state.rows(readers).get({ group, topic, clientId: '' });
   if (reader === null) return false;
   // Only a listed consumer group has the same creation time in every broker group.
