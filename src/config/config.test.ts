@@ -5,7 +5,7 @@ import { advertisedAddresses, BROKER_SETTINGS, brokerProblems } from './broker-s
 import { parseCommandLine } from './command-line.ts';
 import { parseConfigFile } from './config-file.ts';
 import { NAMESRV_SETTINGS } from './namesrv-settings.ts';
-import { distanceOf, nearestWord } from './nearest-word.ts';
+import { nearestWord } from './nearest-word.ts';
 import { problemText } from './problem.ts';
 import { type Sources, settle } from './resolve-settings.ts';
 import { type ServerSettings, settingText, variableOf } from './setting.ts';
@@ -259,12 +259,11 @@ test('a word is its own nearest, however its parts are joined', () => {
   equal(nearestWord('frobnicate', keys), null);
 });
 
-test('the distance of words is symmetric, and zero for equal ones only', () => {
-  fc.assert(
-    fc.property(fc.string({ maxLength: 8 }), fc.string({ maxLength: 8 }), (a, b) => {
-      equal(distanceOf(a, b), distanceOf(b, a));
-      equal(distanceOf(a, b) === 0, a === b);
-    }),
+test('two swapped letters still find the word, also a short one', () => {
+  const keys = Object.keys(BROKER_SETTINGS.table);
+  deepEqual(
+    ['dri', 'gprc', 'nmaesrv', 'x'.repeat(100_000)].map((word) => nearestWord(word, keys)),
+    ['dir', 'grpc', 'namesrv', null],
   );
 });
 

@@ -4,7 +4,6 @@
  * handle from a real one, it does not prove who made it.
  */
 import { assert } from '../../base/assert.ts';
-import { decodeBase64url } from '../../base/base64url.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { tryReadU64, viewOf } from '../../base/bytes.ts';
 import { crc32, crc32OfRange } from '../../base/crc32.ts';
@@ -50,8 +49,9 @@ export function encodeReceiptHandle(handle: ReceiptHandle): string {
 /** @returns null for anything that `encodeReceiptHandle` did not make. */
 export function decodeReceiptHandle(text: string): ReceiptHandle | null {
   if (text.length > ENCODED_LENGTH_MAX) return null;
-  const sizeBytes = decodeBase64url(text, decoded);
-  if (sizeBytes === null) return null;
+  const sizeBytes = decoded.write(text, 'base64url');
+  // Node skips invalid characters.
+  if (decoded.toString('base64url', 0, sizeBytes) !== text) return null;
   const view = decodedView;
   const crcAt = sizeBytes - CRC_SIZE_BYTES;
   if (crcAt < TEXTS_AT || view.getUint32(crcAt) !== crc32OfRange(decoded, 0, crcAt)) return null;

@@ -5,8 +5,8 @@
  * Each poll only checks an idle queue: the importer wakes it when it sees new messages.
  */
 
+import pLimit, { type LimitFunction } from 'p-limit';
 import { viewOf } from '../../base/bytes.ts';
-import { Permits } from '../../base/permits.ts';
 import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { unknownFlags } from '../../client/rocketmq/known-forms.ts';
 import { nameOf } from '../../client/rocketmq/queue-messages.ts';
@@ -60,7 +60,7 @@ export interface Follower extends WithIds {
   next: number;
   end: number;
   /** Held while the position is checked or copied from. */
-  readonly turn: Permits;
+  readonly turn: LimitFunction;
 }
 
 export class Copier {
@@ -69,8 +69,8 @@ export class Copier {
   readonly #destination: Destination;
   readonly #pace: Pace | null;
   readonly #anchors: Anchors;
-  readonly #steps = new Permits(REQUESTS_AT_ONCE_MAX);
-  readonly #longPolls = new Permits(LONG_POLLS_MAX);
+  readonly #steps = pLimit(REQUESTS_AT_ONCE_MAX);
+  readonly #longPolls = pLimit(LONG_POLLS_MAX);
   #exportId: string | null = null;
 
   constructor(options: CopierOptions, destination: Destination) {
@@ -93,7 +93,7 @@ export class Copier {
     const next =
       known?.sourceNext ?? (await firstOffsetOf(this.#options, queue, end, retriesOf !== null));
     const first = Math.min(next, known?.sourceFirst ?? next);
-    const follower = { ...place, first, next, turn: new Permits(1) };
+    const follower = { ...place, first, next, turn: pLimit(1) };
     this.#anchors.resume(follower, known);
     if (known === null) await this.skipTo(follower, next);
     await this.confirm(follower);
@@ -103,9 +103,9 @@ export class Copier {
   /** RocketMQ may have replaced the messages of an idle queue, even if it has as many as before. */
   async confirm(follower: Follower): Promise<void> {
     // A step that is under way makes its own check.
-    if (follower.turn.isExhausted || !this.#anchors.isDue(follower)) return;
+    if (follower.turn.activeCount > 0 || !this.#anchors.isDue(follower)) return;
     // A topic may be fenced once it is imported. A new message in it ends the import with the remedy.
-    await unlessForbidden(follower.turn.run(() => this.#keepsPosition(follower, false)));
+    await unlessForbidden(follower.turn(() => this.#keepsPosition(follower, false)));
   }
 
   /** Copies until the queue has caught up. @param goesOn returns false to end the copy early */
@@ -113,15 +113,15 @@ export class Copier {
     const { signal } = this.#options;
     let isCaughtUp = false;
     while (!isCaughtUp && !signal.aborted && goesOn())
-      isCaughtUp = await this.#steps.run(() => follower.turn.run(() => this.#step(follower)));
+      isCaughtUp = await this.#steps(() => follower.turn(() => this.#step(follower)));
   }
 
   /** @returns whether a message came in time; false at once if too many queues wait already */
   async awaitMore({ queue, next }: Follower): Promise<boolean> {
-    if (this.#longPolls.isExhausted) return false;
+    if (this.#longPolls.activeCount >= LONG_POLLS_MAX) return false;
     const poll = () => this.#options.source.pull(queue, next, PULL_WAIT_MS, { countMax: 1 });
     try {
-      return (await this.#longPolls.run(poll)).records.length > 0;
+      return (await this.#longPolls(poll)).records.length > 0;
     } catch (error) {
       // No message is known to be left behind. If one is, the next look finds it, and its pull gets the error.
       if (error instanceof SourceError) return false;

@@ -1,39 +1,48 @@
-/** How many terminal columns text takes: two for a Chinese character, none for a combining mark. */
-import { eastAsianWidth } from 'get-east-asian-width';
+/** How many terminal columns text takes: two for a Chinese character or an emoji, none for a combining mark. */
+import { createRequire } from 'node:module';
 
 const ASCII = /^[ -~]*$/;
-const ZERO_WIDTH = /[\p{Mn}\p{Me}\p{Cf}]/u;
+/** In UTF-16 units; the longest emoji has 15. It bounds how much of a message body is segmented. */
+const CHARACTER_LENGTH_MAX = 16;
+
+let library: typeof import('string-width') | undefined;
+let segmenter: Intl.Segmenter | undefined;
 
 export function displayWidth(text: string): number {
   if (ASCII.test(text)) return text.length;
-  let width = 0;
-  for (const character of text) width += widthOfCharacter(character);
-  return width;
+  // Loading it builds Unicode tables, which most commands do not need.
+  library ??= createRequire(import.meta.url)('string-width') as typeof import('string-width');
+  return library.default(text);
 }
 
 /** The longest prefix that fits. Never splits a character. */
 export function prefixWithin(text: string, columns: number): string {
-  let [width, length] = [0, 0];
-  for (const character of text) {
-    width += widthOfCharacter(character);
-    if (width > columns) break;
-    length += character.length;
-  }
-  return text.slice(0, length);
+  const start = text.slice(0, (columns + 1) * CHARACTER_LENGTH_MAX);
+  return ASCII.test(start)
+    ? start.slice(0, columns)
+    : fitting(charactersOf(start), columns).join('');
 }
 
 /** Cuts out the middle, because long names tend to differ at their ends. */
 export function shortened(text: string, columns: number): string {
   if (displayWidth(text) <= columns) return text;
   const head = prefixWithin(text, Math.floor(columns / 2));
-  const tail = prefixWithin(reversed(text), columns - 1 - displayWidth(head));
-  return `${head}…${reversed(tail)}`;
+  const tail = fitting([...charactersOf(text)].reverse(), columns - 1 - displayWidth(head));
+  return `${head}…${tail.reverse().join('')}`;
 }
 
-function reversed(text: string): string {
-  return [...text].reverse().join('');
+function* charactersOf(text: string): Generator<string> {
+  segmenter ??= new Intl.Segmenter();
+  for (const { segment } of segmenter.segment(text)) yield segment;
 }
 
-function widthOfCharacter(character: string): number {
-  return ZERO_WIDTH.test(character) ? 0 : eastAsianWidth(character.codePointAt(0) ?? 0);
+function fitting(characters: Iterable<string>, columns: number): string[] {
+  const taken: string[] = [];
+  let width = 0;
+  for (const character of characters) {
+    width += displayWidth(character);
+    if (width > columns) break;
+    taken.push(character);
+  }
+  return taken;
 }

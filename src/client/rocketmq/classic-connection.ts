@@ -4,8 +4,8 @@
  */
 import { createHmac } from 'node:crypto';
 import type { Duplex } from 'node:stream';
+import pLimit from 'p-limit';
 import { CorruptionError } from '../../base/errors.ts';
-import { Permits } from '../../base/permits.ts';
 import type { Clock } from '../../io/clock.ts';
 import { PROTOCOL_VERSION } from '../../protocol/remoting/codes.ts';
 import { encodeFrames, type Frame, FrameReader } from '../../protocol/remoting/frame.ts';
@@ -62,7 +62,7 @@ export class ClassicConnection {
   readonly address: string;
   readonly #world: SourceWorld;
   readonly #waiting = new Map<number, Waiting>();
-  readonly #turns = new Permits(IN_FLIGHT_MAX);
+  readonly #turns = pLimit(IN_FLIGHT_MAX);
   #lastBreak: SourceError | null = null;
   #isClosed = false;
   #stream: Duplex | null = null;
@@ -83,7 +83,7 @@ export class ClassicConnection {
       if (this.#lastBreak !== breakBefore) throw this.#lastBreak;
       return this.#send(code, fields, options);
     };
-    return options.isLongPoll === true ? send() : this.#turns.run(send);
+    return options.isLongPoll === true ? send() : this.#turns(send);
   }
 
   /** Changes after each break of the connection, during which the server may have restarted. */
