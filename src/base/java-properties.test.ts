@@ -1,9 +1,14 @@
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { decodeProperties, parseProperties } from './java-properties.ts';
+import { parseProperties } from './java-properties.ts';
 
-const pairs = (text: string) => parseProperties(text).map(({ word, value }) => [word, value]);
+function pairs(text: string) {
+  const properties = parseProperties(text);
+  return typeof properties === 'string'
+    ? properties
+    : properties.map(({ word, value }) => [word, value]);
+}
 
 /** Each as java.util.Properties of Java 17 reads it. */
 const FATES: readonly (readonly [string, readonly (readonly [string, string])[]])[] = [
@@ -27,7 +32,6 @@ const FATES: readonly (readonly [string, readonly (readonly [string, string])[]]
       ['b', '1'],
     ],
   ],
-  ['\\\n!a=1\nb=2', [['b', '2']]],
   ['a\\=b\\ c=\\u00e9\\t\\q', [['a=b c', 'é\tq']]],
   ['path=C:\\\\data', [['path', 'C:\\data']]],
 ];
@@ -46,7 +50,13 @@ test('what is written with escapes is read as it was', () => {
   );
 });
 
-test('a file is UTF-8 or Latin-1, with or without a byte order mark', () => {
-  equal(decodeProperties(Buffer.from('\ufeffa=é')), 'a=é');
-  equal(decodeProperties(Buffer.from('a=é', 'latin1')), 'a=é');
+test('a key that is there twice keeps both of its lines', () => {
+  deepEqual(parseProperties('a=1,\\\n 2\n\na=3'), [
+    { word: 'a', value: '1,2', line: 1 },
+    { word: 'a', value: '3', line: 4 },
+  ]);
+});
+
+test('a malformed escape is refused, as in Java', () => {
+  match(String(parseProperties('path=C:\\users\\mq')), /'\\users'; write a backslash as \\\\$/);
 });

@@ -6,9 +6,6 @@ import type * as Yaml from 'yaml';
 import { type Problem, problem } from './problem.ts';
 import { loadYaml, parseYaml } from './yaml-file.ts';
 
-/** A larger file is not a configuration. */
-const FILE_SIZE_CHARACTERS_MAX = 256 * 1024;
-
 export interface FileEntry {
   readonly key: string;
   readonly line: number;
@@ -27,10 +24,6 @@ export interface ConfigFile {
 }
 
 export function parseConfigFile(path: string, text: string): ConfigFile {
-  if (text.length > FILE_SIZE_CHARACTERS_MAX) {
-    const what = `it has ${text.length} characters, at most ${FILE_SIZE_CHARACTERS_MAX} are allowed`;
-    return { path, entries: [], problems: [problem(path, what)], suspects: [] };
-  }
   const { isMap, isScalar } = loadYaml();
   // Core schema and unique keys: `no` stays a word, and the second of two equal keys is an error.
   const { document, errors, lineAt, suspects } = parseYaml(text, 'core');

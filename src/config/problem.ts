@@ -1,4 +1,5 @@
 /** A problem in a configuration. All problems are reported together, so that one attempt to start finds them all. */
+import { excerpt } from '../base/excerpt.ts';
 
 export interface Problem {
   /** `broker.yaml:12`, `--grpc`, `MQ_RAFT_BROKER_GRPC`, or the key where nothing was given. */
@@ -9,7 +10,7 @@ export interface Problem {
 }
 
 export function problem(where: string, what: string, hint: string | null = null): Problem {
-  return { where, what, hint };
+  return { where, what: excerpt(what), hint };
 }
 
 export function problemText({ where, what, hint }: Problem): string {

@@ -165,8 +165,8 @@ export function valueOfText(text: string, { form, value: unit }: Setting, home?:
     case 'number':
       return parseInUnit(text, unit) ?? text;
     case 'switch':
-      if (text === 'true') return true;
-      return text === 'false' ? false : text;
+      // YAML has True and TRUE too.
+      return [true, false].find((each) => String(each) === text.toLowerCase()) ?? text;
     case 'list':
       return partsOf(text);
     case 'members':

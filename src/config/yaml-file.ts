@@ -19,6 +19,8 @@ export interface YamlFile {
   /** Markdown fences, and odd characters outside comments. They can be right, so report them only if the file is refused. */
   readonly suspects: readonly LineProblem[];
   lineAt(offset: number): number;
+  /** The line of a key or an item. If it is absent or behind an alias, that of the nearest one around it. */
+  lineOf(path: readonly PropertyKey[]): number;
 }
 
 /** @param schema with `failsafe` all values are text, so that a topic named 007 keeps its name */
@@ -42,7 +44,8 @@ export function parseYaml(source: string, schema: 'core' | 'failsafe'): YamlFile
     const what = '<< must be followed by a mapping, an alias of one, or a list of those';
     errors.push(...badMergeOffsetsIn(document).map((at) => ({ line: lineAt(at), what })));
   }
-  const file = { document, value: null, errors, suspects: suspectsIn(text), lineAt };
+  const lineOf = (path: readonly PropertyKey[]) => lineAt(offsetOf(document.contents, path) ?? 0);
+  const file = { document, value: null, errors, suspects: suspectsIn(text), lineAt, lineOf };
   if (errors.length > 0) return file;
   try {
     return { ...file, value: document.toJS() };
@@ -52,6 +55,16 @@ export function parseYaml(source: string, schema: 'core' | 'failsafe'): YamlFile
     const line = lineAt(Math.max(0, text.indexOf(`*${error.message.split(': ').at(-1)}`)));
     return { ...file, errors: [{ line, what: error.message }] };
   }
+}
+
+function offsetOf(node: unknown, [key, ...rest]: readonly PropertyKey[]): number | undefined {
+  const { isMap, isNode, isScalar, isSeq } = loadYaml();
+  if (key === undefined) return undefined;
+  const item = isSeq(node) ? node.items[Number(key)] : undefined;
+  const pairs = isMap(node) ? node.items : [];
+  const pair = pairs.find((each) => isScalar(each.key) && each.key.value === key);
+  const start = item ?? pair?.key;
+  return offsetOf(item ?? pair?.value, rest) ?? (isNode(start) ? start.range?.[0] : undefined);
 }
 
 /** For these, the library throws an error without a position. */
@@ -72,9 +85,12 @@ function badMergeOffsetsIn(document: Yaml.Document.Parsed): readonly number[] {
   return offsets;
 }
 
+let library: typeof Yaml | undefined;
+
 /** A server without a configuration file does not pay for the parser. */
 export function loadYaml(): typeof Yaml {
-  return createRequire(import.meta.url)('yaml');
+  library ??= createRequire(import.meta.url)('yaml') as typeof Yaml;
+  return library;
 }
 
 export function lineProblemText({ line, what }: LineProblem): string {

@@ -164,6 +164,7 @@ export class MemoryTerminal {
       actor: 'alice@test',
       files: {
         read: (path) => this.files.get(path) ?? null,
+        exists: (path) => this.files.has(path),
         write: (path, data) =>
           void this.files.set(
             path,

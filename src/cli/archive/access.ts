@@ -3,6 +3,7 @@
 import { createHash, createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { CorruptionError } from '../../base/errors.ts';
+import { SMALL_FILE_SIZE_BYTES_MAX } from '../../base/text-file.ts';
 import { directoryStore, type ObjectStore, StoreError } from '../../io/object-store.ts';
 import { isArchiveUrl } from '../../protocol/archive-url.ts';
 import { NewerRecord } from '../../protocol/wire/newer-record.ts';
@@ -141,7 +142,7 @@ function signingKeyPath({ environment }: Invocation, { signingKey }: KeyOptions)
 }
 
 function textIn({ environment }: Invocation, path: string, todo: string): string {
-  const text = environment.files.read(path);
+  const text = environment.files.read(path, SMALL_FILE_SIZE_BYTES_MAX);
   if (text === null) throw usageError(`There is no file ${printable(path)}`, todo);
   return text.trim();
 }

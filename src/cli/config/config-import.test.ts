@@ -37,7 +37,7 @@ test('config import says what is wrong with a file that is none', async () => {
   equal(await terminal.run('config', 'import', 'log'), 4);
   equal(await terminal.run('config', 'import', 'empty'), 4);
   equal(await terminal.run('config', 'import', 'gone'), 1);
-  match(terminal.stderr.text, /too large for a configuration[\s\S]*has no settings[\s\S]*ENOENT/);
+  match(terminal.stderr.text, /log is larger than 256 KiB[\s\S]*has no settings[\s\S]*ENOENT/);
 });
 
 async function imported(contents: string | Buffer, ...flags: string[]) {
@@ -78,6 +78,11 @@ test('a value that is not taken as it stands is marked with the cause', async ()
     ['aclEnable=true # since May', /^access-mode: enforce$/m, /! aclEnable/],
     ['brokerId=0\nbrokerName＝b', /^group-id: broker-a$/m, /full-width equals sign/],
     ['dLegerSelfId=n9\ndLegerPeers=n0-10.0.0.1:40911', /^node-id: n9$/m, /fix before starting/],
+    [
+      Buffer.from('# é\nbrokerName=b\nnamesrvAddr=hé:1', 'latin1'),
+      /^group-id: b$/m,
+      /! namesrvAddr .*not UTF-8/,
+    ],
     [Buffer.from('\ufeffbrokerName=b\r\n', 'utf16le'), /^group-id: b$/m, /taken over/],
   ] as const) {
     const { exit, told, text } = await imported(file);

@@ -2,8 +2,8 @@
 
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
-import { decodeProperties, type Property, parseProperties } from '../../base/java-properties.ts';
-import { encodingOf } from '../../base/text-encoding.ts';
+import { type Property, parseProperties } from '../../base/java-properties.ts';
+import { SMALL_FILE_SIZE_BYTES_MAX } from '../../base/text-file.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
 import { word as nameSchema, tlsProblems } from '../../config/common-settings.ts';
 import { parseConfigFile } from '../../config/config-file.ts';
@@ -23,18 +23,15 @@ import { problemsError } from '../definitions/problems.ts';
 import { writeUsers } from '../import/users-file.ts';
 import { parseGroupId } from '../invocation/broker-group-name.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
-import type { CliEnvironment } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type ImportTarget, writeImported } from '../invocation/imported-files.ts';
 import type { Invocation } from '../invocation/invocation.ts';
+import { readTextInput } from '../invocation/text-input.ts';
 import type { Verb } from '../invocation/verb.ts';
 import { nodeIdOf } from '../member/member.ts';
 import { jsonLine } from '../output/json.ts';
 import { labelled } from '../output/log-words.ts';
 import { type Paint, plural, printable } from '../output/text.ts';
-
-/** A larger file is not a configuration. */
-const FILE_SIZE_BYTES_MAX = 256 * 1024;
 
 interface ImportOptions extends ImportTarget {
   readonly server?: 'broker' | 'namesrv';
@@ -78,10 +75,12 @@ async function importFile(
   options: ImportOptions,
 ): Promise<CliExit> {
   const { environment, output, paint, print, note } = invocation;
-  const bytes = await bytesOf(environment, path);
-  const source = new TextDecoder(encodingOf(bytes)).decode(bytes);
+  const { refused } = CLI_EXIT;
+  const source = await readTextInput(environment.input, path, SMALL_FILE_SIZE_BYTES_MAX, refused);
   if (isPlainAcl(source)) return importAcl(invocation, { path, source }, options);
-  const properties = parseProperties(decodeProperties(bytes));
+  const properties = parseProperties(source);
+  if (typeof properties === 'string')
+    throw problemsError(refused, `${path} is not valid`, [properties]);
   const server = serverOf(path, options);
   const imported =
     server === 'namesrv' ? importNamesrv(properties) : importedBroker(path, properties, options);
@@ -108,19 +107,6 @@ async function importFile(
     note(`review it, then: mq-raft-${server} --config ${to}`);
   }
   return CLI_EXIT.ok;
-}
-
-async function bytesOf({ input }: CliEnvironment, path: string): Promise<Uint8Array> {
-  const parts: Uint8Array[] = [];
-  let sizeBytes = 0;
-  for await (const part of input.open(path)) {
-    parts.push(part);
-    sizeBytes += part.length;
-    if (sizeBytes <= FILE_SIZE_BYTES_MAX) continue;
-    const what = `${path} is too large for a configuration: ${FILE_SIZE_BYTES_MAX} bytes at most`;
-    throw new CliError({ exit: CLI_EXIT.refused, what, why: null, todo: null });
-  }
-  return Buffer.concat(parts);
 }
 
 function serverOf(path: string, { server }: ImportOptions): 'broker' | 'namesrv' {

@@ -1,15 +1,19 @@
 /** `mq-raft config explain|validate|show|import`: works on server configurations, offline. */
+
 import { type Command, Option } from 'commander';
+import { PROBLEMS_SHOWN_MAX, problemLines } from '../../base/excerpt.ts';
+import { SMALL_FILE_SIZE_BYTES_MAX, TextFileError } from '../../base/text-file.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
 import { tlsProblems } from '../../config/common-settings.ts';
-import { parseConfigFile } from '../../config/config-file.ts';
+import { type ConfigFile, parseConfigFile } from '../../config/config-file.ts';
 import { explained } from '../../config/configuration-page.ts';
 import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
 import { nearestWord } from '../../config/nearest-word.ts';
-import { type Problem, problemText } from '../../config/problem.ts';
+import { type Problem, problem, problemText } from '../../config/problem.ts';
 import { type Origin, type Settled, settle } from '../../config/resolve-settings.ts';
 import { type ServerSettings, settingText, variableOf } from '../../config/setting.ts';
 import { CliError } from '../invocation/cli-error.ts';
+import { UserFileError, type UserFiles } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
@@ -152,7 +156,8 @@ function validateFile(invocation: Invocation, path: string, options: ServerOptio
   const problems = problemsOf(settled);
   if (settled.kind === 'settled') for (const each of settled.notes) note(each);
   if (output === 'json') {
-    print(jsonLine({ kind: 'configProblems', valid: problems.length === 0, problems }));
+    const shown = problems.slice(0, PROBLEMS_SHOWN_MAX);
+    print(jsonLine({ kind: 'configProblems', valid: problems.length === 0, problems: shown }));
     return problems.length === 0 ? CLI_EXIT.ok : CLI_EXIT.refused;
   }
   if (problems.length > 0) throw notValid(path, problems);
@@ -205,18 +210,31 @@ function settledFile(
   { server }: ServerOptions,
   variables: Readonly<Record<string, string | undefined>>,
 ): AnySettled & { readonly crossed: readonly Problem[] } {
-  const text = path === null ? '' : environment.files.read(path);
-  if (text === null) {
-    const todo = 'give the path of a YAML file';
-    throw new CliError({ exit: CLI_EXIT.notFound, what: `There is no ${path}`, why: null, todo });
-  }
-  const sources = { flags: {}, variables, file: parseConfigFile(path ?? '', text) };
+  const file = path === null ? null : configFileAt(environment.files, path);
+  const sources = { flags: {}, variables, file };
   if (server === 'namesrv') {
     const settled = settle(NAMESRV_SETTINGS, sources);
     return { ...settled, crossed: settled.kind === 'settled' ? tlsProblems(settled.values) : [] };
   }
   const settled = settle(BROKER_SETTINGS, sources);
   return { ...settled, crossed: settled.kind === 'settled' ? brokerProblems(settled.values) : [] };
+}
+
+function configFileAt(files: UserFiles, path: string): ConfigFile {
+  try {
+    const text = files.read(path, SMALL_FILE_SIZE_BYTES_MAX);
+    if (text !== null) return parseConfigFile(path, text);
+  } catch (error) {
+    if (!(error instanceof UserFileError && error.cause instanceof TextFileError)) throw error;
+    return {
+      path,
+      entries: [],
+      problems: [problem(path, `it ${error.cause.message}`)],
+      suspects: [],
+    };
+  }
+  const todo = 'give the path of a YAML file';
+  throw new CliError({ exit: CLI_EXIT.notFound, what: `There is no ${path}`, why: null, todo });
 }
 
 function problemsOf(
@@ -230,7 +248,7 @@ function notValid(path: string, problems: readonly Problem[]): CliError {
   return new CliError({
     exit: CLI_EXIT.refused,
     what: `${path} is not valid, ${count}`,
-    why: problems.map(problemText).join('\n'),
+    why: problemLines(problems.map(problemText)).join('\n'),
     todo: 'mq-raft config explain KEY describes a setting',
   });
 }

@@ -1,6 +1,8 @@
 /** `mq-raft definitions export|apply`: topics, groups, users and quotas as a file under version control. */
+
 import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
+import { SMALL_FILE_SIZE_BYTES_MAX, TEXT_FILE_SIZE_BYTES_MAX } from '../../base/text-file.ts';
 import { parseToken } from '../../protocol/security/access-token.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -16,8 +18,6 @@ import { definitionsPlanJson, definitionsPlanText, definitionsYaml } from './def
 import { type Entry, SECTIONS, type Section } from './model.ts';
 import { lossOf, type Plan, planOf } from './plan.ts';
 import { problemsError } from './problems.ts';
-
-const FILE_MIB_MAX = 16;
 
 interface ExportOptions {
   readonly only?: readonly Section[];
@@ -106,7 +106,11 @@ async function apply(
   options: ApplyOptions,
 ): Promise<CliExit> {
   const { environment, output, paint, print } = invocation;
-  const source = await readTextInput(environment.input, path === '-' ? null : path, FILE_MIB_MAX);
+  const source = await readTextInput(
+    environment.input,
+    path === '-' ? null : path,
+    TEXT_FILE_SIZE_BYTES_MAX,
+  );
   const { parseDefinitions } = await import('./parse.ts');
   const wanted = parseDefinitions(path === '-' ? 'standard input' : path, source);
   const listed = SECTIONS.filter((section) => section in wanted);
@@ -169,7 +173,7 @@ function newSecrets(
   const existing = new Set(exportedEntries(current, 'users').map(({ name }) => name));
   const read = ({ secretEnv, secretFile = '' }: Entry<'users'>) =>
     secretEnv === undefined
-      ? environment.files.read(resolve(dirname(path), secretFile))
+      ? environment.files.read(resolve(dirname(path), secretFile), SMALL_FILE_SIZE_BYTES_MAX)
       : environment.variables[secretEnv];
   for (const step of plan.steps) {
     if (step.section !== 'users' || step.before !== null || step.after === null) continue;

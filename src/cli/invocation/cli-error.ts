@@ -3,6 +3,7 @@
  * other error is a bug.
  */
 
+import { TextFileError } from '../../base/text-file.ts';
 import { GroupUnclear } from '../../client/admin-client.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { isReplacement } from '../../client/with-ids.ts';
@@ -83,7 +84,7 @@ export function errorReportOf(error: unknown, doing: Doing): ErrorReport | null 
   if (error instanceof BrokerError) return reportOfBrokerError(error, doing);
   if (error instanceof UserFileError) {
     return {
-      exit: CLI_EXIT.failure,
+      exit: error.cause instanceof TextFileError ? CLI_EXIT.usage : CLI_EXIT.failure,
       what: `${doing.what}: ${error.message}`,
       why: null,
       todo: null,

@@ -5,6 +5,7 @@
 
 import { resolve } from 'node:path';
 import { nonAsciiIn, oddCharacterIn } from '../../base/odd-characters.ts';
+import { SMALL_FILE_SIZE_BYTES_MAX } from '../../base/text-file.ts';
 import { parseToken } from '../../protocol/security/access-token.ts';
 import { isKeyList, KEY_REREAD_MS, parseKeyFile } from '../../protocol/security/key-file.ts';
 import type { Credentials } from '../../protocol/security/signature.ts';
@@ -62,7 +63,7 @@ function readCredentials(
   files: CliEnvironment['files'],
   note: (text: string) => void,
 ): Identity {
-  const text = files.read(path)?.trim() ?? '';
+  const text = files.read(path, SMALL_FILE_SIZE_BYTES_MAX)?.trim() ?? '';
   if (text.includes('-----BEGIN ')) return { certificatePath: path };
   if (text.startsWith('mqr1.')) return checkedToken(text, path);
   const settingOf = (name: string): string => {

@@ -57,8 +57,14 @@ export interface StoreAccess {
 
 /** Small files of the user: configuration, contexts, reports. */
 export interface UserFiles {
-  /** @returns null if there is no such file @throws UserFileError */
-  read(path: string): string | null;
+  /**
+   * @param sizeBytesMax TEXT_FILE_SIZE_BYTES_MAX by default
+   * @returns null if there is no such file
+   * @throws UserFileError, with a TextFileError as its cause if the file is too large or no text
+   */
+  read(path: string, sizeBytesMax?: number): string | null;
+  /** For a file that need not be text. */
+  exists(path: string): boolean;
   /** Writes atomically, and creates parent directories. @throws UserFileError */
   write(path: string, contents: string | Uint8Array, mode: number): void;
 }
@@ -69,7 +75,7 @@ export interface UserInput {
   open(path: string | null): AsyncIterable<Uint8Array>;
 }
 
-/** `message` is a clause with the path and the system error code. */
+/** `message` is a clause with the path and the cause. */
 export class UserFileError extends Error {
   override readonly name = 'UserFileError';
 }

@@ -25,7 +25,7 @@ export function writeImported(
   { dryRun, overwrite }: ImportTarget,
 ): boolean {
   if (dryRun) return false;
-  const taken = overwrite ? undefined : imported.findLast(({ path }) => files.read(path) !== null);
+  const taken = overwrite ? undefined : imported.findLast(({ path }) => files.exists(path));
   if (taken !== undefined) {
     const todo = 'give another --out, or --overwrite';
     const what = 'import: refused, nothing was written';

@@ -1,29 +1,30 @@
-/** Reads a text file or standard input whole, in UTF-8 or UTF-16, and validates secrets read that way. */
-import { MIB } from '../../base/sizes.ts';
-import { encodingOf } from '../../base/text-encoding.ts';
-import { usageError } from './cli-error.ts';
+/** Reads a text file or standard input whole, and validates secrets read that way. */
+import { decodeText, TextFileError } from '../../base/text-file.ts';
+import { CliError } from './cli-error.ts';
 import type { UserInput } from './environment.ts';
+import { CLI_EXIT, type CliExit } from './exit-codes.ts';
 
-/** @throws CliError, UserFileError */
+/** @param exit for a file that is too large or no text @throws CliError, UserFileError */
 export async function readTextInput(
   input: UserInput,
   path: string | null,
-  mibMax: number,
+  sizeBytesMax: number,
+  exit: CliExit = CLI_EXIT.usage,
 ): Promise<string> {
-  const name = path ?? 'standard input';
   const parts: Uint8Array[] = [];
   let sizeBytes = 0;
   for await (const part of input.open(path)) {
     parts.push(part);
     sizeBytes += part.length;
-    if (sizeBytes > mibMax * MIB)
-      throw usageError(`${name} is larger than ${mibMax} MiB`, 'split or shorten it');
+    if (sizeBytes > sizeBytesMax) break;
   }
-  const bytes = Buffer.concat(parts);
-  const text = new TextDecoder(encodingOf(bytes)).decode(bytes);
-  if (text.includes('\0'))
-    throw usageError(`${name} is not text`, 'unpack it, or save it as UTF-8');
-  return text;
+  try {
+    return decodeText(Buffer.concat(parts), sizeBytesMax);
+  } catch (error) {
+    if (!(error instanceof TextFileError)) throw error;
+    const what = `${path ?? 'standard input'} ${error.message}`;
+    throw new CliError({ exit, what, why: null, todo: null });
+  }
 }
 
 /** Says why no client could sign with a secret as it was read; null if one can. */

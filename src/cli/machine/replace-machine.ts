@@ -1,7 +1,9 @@
 /** `mq-raft machine replace`: edits the cluster file and applies it, so that the file stays true. */
+
 import type { Command } from 'commander';
 import * as z from 'zod';
 import { machineOf } from '../../base/machine.ts';
+import { SMALL_FILE_SIZE_BYTES_MAX } from '../../base/text-file.ts';
 import { addAllowOption, type ChangeFlags } from '../change/change-options.ts';
 import { ClusterAccess } from '../cluster/file/cluster-access.ts';
 import type { ClusterFile } from '../cluster/file/cluster-file.ts';
@@ -11,6 +13,7 @@ import { survey } from '../cluster/file/survey.ts';
 import { requireMachine } from '../cluster/machines/group-admin.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { shellWord } from '../invocation/command-words.ts';
+import type { UserFiles } from '../invocation/environment.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import type { GlobalOptions, Invocation } from '../invocation/invocation.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
@@ -65,7 +68,7 @@ async function replace(invocation: Invocation, job: Job): Promise<number> {
   const { environment, note, print } = invocation;
   const { from, options, runCli, to } = job;
   const { file: path } = options;
-  const before = environment.files.read(path);
+  const before = environment.files.read(path, SMALL_FILE_SIZE_BYTES_MAX);
   if (before === null)
     throw usageError(
       `${path} does not exist`,
@@ -78,8 +81,9 @@ async function replace(invocation: Invocation, job: Job): Promise<number> {
   const after = replacedFile(before, { from, to, usedIds: await usedIdsOf(access, job) });
   requireChanged(file, fileOf(`${path}, with ${to}`, after), job);
 
-  const read = (asked: string) => (asked === path ? after : environment.files.read(asked));
-  const files = { read, write: environment.files.write.bind(environment.files) };
+  const read: UserFiles['read'] = (asked, sizeBytesMax) =>
+    asked === path ? after : environment.files.read(asked, sizeBytesMax);
+  const files = { ...environment.files, read };
   const trial = new ClusterAccess(invocation, options, file, (words, inner) =>
     runCli(words, { ...inner, files }),
   );

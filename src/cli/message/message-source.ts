@@ -2,10 +2,11 @@
  * What `mq-raft send` sends: a text, a file, standard input, or one message for each line of these. Lines are read as
  * they are sent, so a file may be larger than memory.
  */
-import { TextDecoder } from 'node:util';
+import type { TextDecoder } from 'node:util';
+import { excerpt } from '../../base/excerpt.ts';
 import { oddCharacterIn } from '../../base/odd-characters.ts';
 import { parseTime } from '../../base/quantities.ts';
-import { encodingOf } from '../../base/text-encoding.ts';
+import { requireText, streamDecoder, TextFileError } from '../../base/text-file.ts';
 import { type Members, unknownMembers } from '../../base/unknown-members.ts';
 import type { OutgoingMessage } from '../../protocol/broker-api.ts';
 import { MESSAGE_MEMBERS } from '../../protocol/message/message-members.ts';
@@ -108,7 +109,7 @@ export async function* messagesOf(
   }
   let decoder: TextDecoder | null = null;
   for await (const part of input.open(path)) {
-    decoder ??= decoderFor(part, path ?? 'standard input');
+    decoder ??= streamDecoder(part);
     yield* messagesIn(splitter.push(decoded(decoder, part, whereOf(splitter.rest))));
     // Leaves room for base64 and escapes.
     if (splitter.rest.text.length > 2 * BODY_SIZE_BYTES_MAX) throw tooLarge(whereOf(splitter.rest));
@@ -123,14 +124,6 @@ export async function* messagesOf(
     );
   }
   yield* messagesIn([rest]);
-}
-
-/** UTF-16 without a byte order mark is valid UTF-8 too, with a zero byte beside each letter. */
-function decoderFor(start: Uint8Array, name: string): TextDecoder {
-  const zeros = Array.from(start.subarray(0, 4), (byte) => (byte === 0 ? '0' : 'x')).join('');
-  if (zeros !== 'x0x0' && zeros !== '0x0x')
-    return new TextDecoder(encodingOf(start), { fatal: true });
-  throw usageError(`${name} looks like UTF-16 without a byte order mark`, 'save it as UTF-8');
 }
 
 /** Reads the whole input as one body. @throws CliError, UserFileError */
@@ -156,8 +149,13 @@ function tooLarge(where: string) {
 /** Replacing invalid bytes would silently change the message. @param part undefined: the input has ended */
 function decoded(decoder: TextDecoder, part: Uint8Array | undefined, where: string): string {
   try {
-    return decoder.decode(part, { stream: part !== undefined });
+    return requireText(decoder.decode(part, { stream: part !== undefined }));
   } catch (error) {
+    if (error instanceof TextFileError)
+      throw usageError(
+        `The input at or after ${where} ${error.message}`,
+        'save it as UTF-8, or leave out --each',
+      );
     if (!(error instanceof TypeError)) throw error;
     throw usageError(
       `The text at or after ${where} is not valid ${decoder.encoding.toUpperCase()}`,
@@ -201,7 +199,7 @@ const HISTORY: ReadonlySet<string> = new Set(
 function checkMembers(value: object, where: string, note: Reading['note']): void {
   for (const { name, meant } of unknownMembers(value, MEMBERS)) {
     if (HISTORY.has(name)) continue;
-    const shown = JSON.stringify(name);
+    const shown = excerpt(JSON.stringify(name));
     if (meant !== null) throw usageError(`${where}: ${shown} is unknown`, `write "${meant}"`);
     note(`${shown} is left out: a message has only ${Object.keys(MEMBERS).join(', ')}`);
   }
@@ -277,7 +275,8 @@ function objectOf(line: string, where: string): Record<string, unknown> {
     );
   }
   const twice = duplicateMemberIn(line);
-  if (twice !== null) throw usageError(`${where} has ${JSON.stringify(twice)} twice`, JSON_FORM);
+  if (twice !== null)
+    throw usageError(`${where} has ${excerpt(JSON.stringify(twice))} twice`, JSON_FORM);
   if (isObject(value)) return value;
   throw usageError(`${where} is not a JSON object`, JSON_FORM);
 }

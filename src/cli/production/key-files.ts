@@ -1,5 +1,7 @@
 /** The operator's copy of the cluster key. It is all that a rotation remembers, together with the file of the retired key. */
+
 import { randomBytes } from 'node:crypto';
+import { SMALL_FILE_SIZE_BYTES_MAX } from '../../base/text-file.ts';
 import {
   type FileKey,
   fileKeyOf,
@@ -26,7 +28,7 @@ const RETIRED_AT = 'retiredAt';
 
 /** @throws CliError unless the file has a cluster key */
 export function readKeys(files: UserFiles, path: string): SomeKeys<FileKey> {
-  const text = files.read(path);
+  const text = files.read(path, SMALL_FILE_SIZE_BYTES_MAX);
   if (text === null) throw usageError(`${path} does not exist`);
   const file = parseKeyFile(text);
   if ('keys' in file) return file.keys;

@@ -169,7 +169,7 @@ for (const [words, wantCode, want] of [
   });
 }
 
-const fileOf = (text: string) => readCommandsFile({ read: () => text, write: () => {} }, 'm.yaml');
+const fileOf = (text: string) => readCommandsFile({ read: () => text }, 'm.yaml');
 
 test('a name reaches a command only as a harmless argument', () => {
   const restore = '\nrestore: on {host}';
@@ -189,4 +189,10 @@ test('the files of commands in the manual are valid', () => {
   ];
   equal(blocks.length, 2);
   for (const [, text = ''] of blocks) ok(fileOf(text).breaks.has('kill'));
+});
+
+test('the error for a file of commands stays short, whatever the file holds', () => {
+  const keys = Array.from({ length: 500 }, (_, at) => `key${at}: x\n`).join('');
+  throws(() => fileOf(keys), { why: /^(line \d+: .{1,200}\n){20}and 482 more$/ });
+  throws(() => fileOf(`kill: *${'a'.repeat(100_000)}`), { why: /^line 1: .{1,600}$/ });
 });

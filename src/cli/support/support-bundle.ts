@@ -67,7 +67,7 @@ async function bundle(
   const atMs = clock.wallMs();
   const folder = `mq-raft-support-${timeText(atMs).replace(/[-:]/g, '').replace(' ', '-')}`;
   const path = file ?? `${folder}.tar.gz`;
-  if (options.overwrite !== true && environment.files.read(path) !== null) {
+  if (options.overwrite !== true && environment.files.exists(path)) {
     throw new CliError({
       exit: CLI_EXIT.refused,
       what: `${path} exists already`,

@@ -3,6 +3,7 @@
 import { crc32 } from 'node:zlib';
 import { mapBounded } from '../../base/map-bounded.ts';
 import { redact, redactJsonPiece } from '../../base/redact.ts';
+import { MIB } from '../../base/sizes.ts';
 import { clusterStatus, type GroupStatus, type MemberStatus } from '../../client/cluster-status.ts';
 import { NO_NODE_REGISTERED } from '../../client/every-node.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
@@ -137,7 +138,7 @@ export async function includedFile(
   path: string,
   name: string,
 ): Promise<DiagnosticFile> {
-  const text = await readTextInput(input, path, INCLUDED_MIB_MAX);
+  const text = await readTextInput(input, path, INCLUDED_MIB_MAX * MIB);
   if (/^[^\s{[]\S*$/.test(text.trim()))
     throw usageError(`${path} holds a single word, as a key file does`, 'leave it out');
   return { name: `included/${safeName(name)}`, text };

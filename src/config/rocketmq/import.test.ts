@@ -12,7 +12,13 @@ import { type Imported, importBroker, importNamesrv } from './import.ts';
 import { ROCKETMQ_WORDS } from './known-keys.ts';
 
 const CHOICE = { nodeId: null, dataDirectory: '/data' };
-const broker = (text: string) => importBroker(parseProperties(text), CHOICE);
+function propertiesOf(text: string) {
+  const properties = parseProperties(text);
+  if (typeof properties === 'string') throw new Error(properties);
+  return properties;
+}
+
+const broker = (text: string) => importBroker(propertiesOf(text), CHOICE);
 const settingsOf = ({ settings }: Imported) =>
   Object.fromEntries(settings.map(({ key, value }) => [key, value]));
 const wordOf = ({ words }: Imported, word: string) => words.find((each) => each.word === word);
@@ -69,7 +75,7 @@ storePathRootDir=/store`);
 
 test('a name server keeps its port and its certificate', () => {
   const text = 'listenPort=9877\ntls.server.mode=enforcing\ntls.server.certPath=/c\nbrokerName=b';
-  const imported = importNamesrv(parseProperties(text));
+  const imported = importNamesrv(propertiesOf(text));
   const want = { listen: '0.0.0.0:9877', 'tls-mode': 'required', 'tls-cert': '/c' };
   deepEqual(settingsOf(imported), want);
   match(wordOf(imported, 'brokerName')?.says ?? '', /mq-raft-namesrv does not use it/);
@@ -122,7 +128,7 @@ test('whatever the file says, what comes out is a valid configuration', () => {
       deepEqual(problems, []);
       const own = parseConfigFile(
         's.yaml',
-        stringify(settingsOf(importNamesrv(parseProperties(text)))),
+        stringify(settingsOf(importNamesrv(propertiesOf(text)))),
       );
       equal(settle(NAMESRV_SETTINGS, { flags: {}, variables: {}, file: own }).kind, 'settled');
     }),

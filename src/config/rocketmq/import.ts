@@ -340,7 +340,8 @@ class GivenFile {
     const words = [...this.#properties.values()].map((each) => {
       const word = this.#wordOf(each);
       const isUnread = word.verdict === 'unknown' || word.verdict === 'invalid';
-      const odd = isUnread ? oddCharacterIn(each.word + each.value) : null;
+      const isDamaged = each.value.includes('\ufffd');
+      const odd = isUnread || isDamaged ? oddCharacterIn(each.word + each.value) : null;
       // How a value was read matters only where it has an effect.
       const hasEffect = word.verdict === 'taken' || each.word in FIXED_WORDS;
       const warnings = hasEffect ? (this.#warnings.get(each.word) ?? []) : [];

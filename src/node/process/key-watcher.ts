@@ -1,6 +1,8 @@
 /** The file of `access-key-file`. It is polled, so that the cluster key can be rotated without a restart. */
+
 import { statSync } from 'node:fs';
 import { FatalError } from '../../base/errors.ts';
+import { SMALL_FILE_SIZE_BYTES_MAX, TextFileError } from '../../base/text-file.ts';
 import type { Clock } from '../../io/clock.ts';
 import { readText } from '../../io/node/read-text.ts';
 import { PeriodicTask } from '../../io/periodic-task.ts';
@@ -25,8 +27,11 @@ export function readKeyFile(path: string): Reading {
 
 function readFile(path: string): Omit<Reading, 'keys'> {
   try {
-    return { text: readText(path), writtenAtMs: Math.max(0, Math.floor(statSync(path).mtimeMs)) };
+    const text = readText(path, SMALL_FILE_SIZE_BYTES_MAX);
+    return { text, writtenAtMs: Math.max(0, Math.floor(statSync(path).mtimeMs)) };
   } catch (error) {
+    if (error instanceof TextFileError)
+      throw new FatalError('badConfiguration', `The cluster key in ${path} ${error.message}`);
     if (!(error instanceof Error && 'code' in error)) throw error;
     const message = `Cannot read the cluster key: ${error.message}`;
     throw new FatalError('badConfiguration', message, { cause: error });

@@ -1,5 +1,8 @@
 /** Loads the configuration of a server process from flags, environment and file. */
+
 import { EXIT_CODE } from '../../base/errors.ts';
+import { problemLines } from '../../base/excerpt.ts';
+import { SMALL_FILE_SIZE_BYTES_MAX, TextFileError } from '../../base/text-file.ts';
 import { parseCommandLine } from '../../config/command-line.ts';
 import { type ConfigFile, parseConfigFile } from '../../config/config-file.ts';
 import { type Problem, problem, problemText } from '../../config/problem.ts';
@@ -37,7 +40,7 @@ export function settledOrEnd<Table extends SettingTable>(
   }
   const problems = start.kind === 'refused' ? start.problems : check(start);
   if (start.kind === 'refused' || problems.length > 0) {
-    const lines = problems.map((each) => `  ${problemText(each)}\n`);
+    const lines = problemLines(problems.map(problemText)).map((line) => `  ${line}\n`);
     const count = problems.length === 1 ? '1 problem' : `${problems.length} problems`;
     const help = `mq-raft config explain KEY shows details; ${variableOf(server, 'config')} may name a file`;
     process.stderr.write(`${server.program} cannot start, ${count}:\n${lines.join('')}${help}\n`);
@@ -48,8 +51,9 @@ export function settledOrEnd<Table extends SettingTable>(
 
 function readConfigFile(path: string): ConfigFile | Problem {
   try {
-    return parseConfigFile(path, readText(path));
+    return parseConfigFile(path, readText(path, SMALL_FILE_SIZE_BYTES_MAX));
   } catch (error) {
+    if (error instanceof TextFileError) return problem(path, `it ${error.message}`);
     if (!(error instanceof Error && 'code' in error)) throw error;
     return problem(path, `it cannot be read: ${String(error.code)}`);
   }

@@ -1,20 +1,25 @@
 /** The user's small files for src/cli. */
-import { createReadStream, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+
+import { createReadStream, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname } from 'node:path';
+import { TEXT_FILE_SIZE_BYTES_MAX, TextFileError } from '../../base/text-file.ts';
 import { UserFileError, type UserFiles, type UserInput } from '../../cli/invocation/environment.ts';
 import { readText } from '../../io/node/read-text.ts';
 
 export const userFiles: UserFiles = {
-  read: (path) => {
+  read: (path, sizeBytesMax = TEXT_FILE_SIZE_BYTES_MAX) => {
     try {
-      return readText(path);
+      return readText(path, sizeBytesMax);
     } catch (error) {
+      if (error instanceof TextFileError)
+        throw new UserFileError(`${path} ${error.message}`, { cause: error });
       const code = codeOf(error);
       if (code === 'ENOENT') return null;
       throw new UserFileError(`Cannot read ${path}: ${code}`, { cause: error });
     }
   },
+  exists: existsSync,
   write: (path, text, mode) => {
     const temporary = `${path}.${process.pid}.tmp`;
     try {

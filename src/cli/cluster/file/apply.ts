@@ -1,5 +1,7 @@
 /** `mq-raft cluster apply`: shows how a cluster differs from its file, and changes the cluster to match. */
+
 import type { Command } from 'commander';
+import { SMALL_FILE_SIZE_BYTES_MAX } from '../../../base/text-file.ts';
 import { NoNodesKnown } from '../../../client/node-directory.ts';
 import type { LineProblem } from '../../../config/yaml-file.ts';
 import { NO_ARCHIVE } from '../../../protocol/archive-url.ts';
@@ -66,17 +68,17 @@ Examples:
   };
 }
 
-function readClusterFile(
-  { environment }: Invocation,
-  path: string,
-  retired: readonly string[] = [],
-): ClusterFile {
-  const text = environment.files.read(path);
+function readClusterText({ environment }: Invocation, path: string): string {
+  const text = environment.files.read(path, SMALL_FILE_SIZE_BYTES_MAX);
   if (text === null)
     throw usageError(
       `${path} does not exist`,
       '`mq-raft cluster export` writes the file of a running cluster',
     );
+  return text;
+}
+
+function clusterFileOf(path: string, text: string, retired: readonly string[] = []): ClusterFile {
   const parsed = parseClusterFile(text, retired);
   if ('file' in parsed) return parsed.file;
   throw problemsError(path, CLI_EXIT.usage, parsed.problems);
@@ -88,7 +90,9 @@ async function apply(
   options: ApplyOptions,
   runCli: RunCli,
 ): Promise<number> {
-  const first = readClusterFile(invocation, path);
+  // A pipe can be read only once.
+  const text = readClusterText(invocation, path);
+  const first = clusterFileOf(path, text);
   const access = new ClusterAccess(invocation, options, first, runCli);
   const directory = access.directoryFor(path, options.clusterDir);
   if (new Folders(directory, first, invocation.environment).founding.isNew)
@@ -97,7 +101,7 @@ async function apply(
   const isReachGiven = (options.ca ?? variables['MQ_RAFT_CA']) !== undefined;
   if (!isReachGiven && directory.hasIssued(ADMINISTRATOR)) access.directory = directory;
   const seen = await access.with(survey);
-  const file = readClusterFile(invocation, path, [...seen.retired.keys()]);
+  const file = clusterFileOf(path, text, [...seen.retired.keys()]);
   const all = new Folders(directory, file, invocation.environment);
   const founding = foundingOf(file, seen, all, access);
   const prunes = options.prune === true;

@@ -12,7 +12,7 @@ import { jsonLine } from '../../output/json.ts';
 import { sharedAddressOf } from '../../production/shared-name.ts';
 import { type ClusterFile, type FileGroup, hostPartOf } from './cluster-file.ts';
 import { clusterFileText } from './file-text.ts';
-import { FILE_SETTING_KEYS } from './parse.ts';
+import { FILE_SETTING_KEYS } from './schema.ts';
 import { type RunningGroup, survey } from './survey.ts';
 import { exportedTopics } from './topics.ts';
 

@@ -1,12 +1,13 @@
 /** What `cluster apply` prints. */
-import type { LineProblem } from '../../../config/yaml-file.ts';
+import { problemLines } from '../../../base/excerpt.ts';
+import { type LineProblem, lineProblemText } from '../../../config/yaml-file.ts';
 import { portsOfSlot, slotOf } from '../../../protocol/broker-ports.ts';
 import { CliError } from '../../invocation/cli-error.ts';
 import { shellWord } from '../../invocation/command-words.ts';
 import type { CliExit } from '../../invocation/exit-codes.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 import { jsonLine } from '../../output/json.ts';
-import { type Paint, plural, printable } from '../../output/text.ts';
+import { type Paint, plural } from '../../output/text.ts';
 import {
   installLines,
   installText,
@@ -18,17 +19,12 @@ import type { Notes } from './machine-notes.ts';
 import type { Step } from './member-steps.ts';
 import { isDegraded, type Outage } from './outages.ts';
 
-const PROBLEMS_SHOWN_MAX = 50;
-
 export function problemsError(
   path: string,
   exit: CliExit,
   problems: readonly LineProblem[],
 ): CliError {
-  const lines = problems
-    .toSorted((a, b) => a.line - b.line)
-    .slice(0, PROBLEMS_SHOWN_MAX)
-    .map(({ line, what }) => printable(`line ${line}: ${what}`));
+  const lines = problemLines(problems.toSorted((a, b) => a.line - b.line).map(lineProblemText));
   const what = `${path} has ${plural(problems.length, 'problem')}; nothing was changed`;
   return new CliError({ exit, what, why: lines.join('\n'), todo: null });
 }

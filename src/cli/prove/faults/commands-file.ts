@@ -1,6 +1,16 @@
 /** The operator's file of commands that break and restore a machine. They run without a shell. */
-import { lineProblemText, parseYaml } from '../../../config/yaml-file.ts';
-import { Part } from '../../cluster/file/file-reader.ts';
+import * as z from 'zod';
+import { problemLines } from '../../../base/excerpt.ts';
+import { SMALL_FILE_SIZE_BYTES_MAX } from '../../../base/text-file.ts';
+import { lineProblemText } from '../../../config/yaml-file.ts';
+import {
+  fieldsOf,
+  listOf,
+  optional,
+  type Report,
+  readYaml,
+  scalar,
+} from '../../../config/yaml-schema.ts';
 import { CliError, usageError } from '../../invocation/cli-error.ts';
 import type { UserFiles } from '../../invocation/environment.ts';
 import { CLI_EXIT } from '../../invocation/exit-codes.ts';
@@ -20,49 +30,59 @@ export interface CommandsFile {
   readonly restore: Words;
 }
 
-/** @throws CliError (usage) */
-export function readCommandsFile(files: UserFiles, path: string): CommandsFile {
-  const text = files.read(path);
+const word = scalar('a word; quote it if it has braces', String);
+
+/** A text is split at white space. A list allows words with spaces. */
+const command = z
+  .preprocess((value, context) => {
+    if ((value ?? '') === '') context.addIssue('is missing; it must be a command');
+    if (typeof value !== 'string') return value;
+    const words = value.trim().split(/\s+/);
+    if (words.some((each) => /^["']|^[|&;<>]+$/.test(each)))
+      context.addIssue('is not run by a shell; write it as a list, or call a script');
+    return words;
+  }, listOf(word))
+  .transform((words) => words.flatMap((each) => each ?? []))
+  .refine(
+    (words) => words.some((each) => /\{(node|host)\}/.test(each)),
+    'has neither {host} nor {node}, so it is the same for every machine',
+  )
+  .refine(
+    (words) => !words.some((each) => /\s/.test(each) && each.search(PLACE) >= 0),
+    'has a name inside a shell line; pass it as an argument of its own',
+  );
+
+const schema = fieldsOf({
+  kill: optional(command),
+  pause: optional(command),
+  'cut-off': optional(command),
+  'power-cut': optional(command),
+  restore: command,
+  machines: listOf(scalar('a name', (text) => SAFE_NAME.exec(text)?.[0])),
+});
+
+/** @throws CliError (usage), UserFileError */
+export function readCommandsFile(files: Pick<UserFiles, 'read'>, path: string): CommandsFile {
+  const text = files.read(path, SMALL_FILE_SIZE_BYTES_MAX);
   if (text === null) throw usageError(`--commands: there is no file ${path}`);
-  const yaml = parseYaml(text, 'failsafe');
-  const problems = [...yaml.errors];
-  const top = { name: 'the file', line: 1, value: yaml.value, node: yaml.document.contents };
-  const file = problems.length > 0 ? null : fileOf(new Part(yaml, problems, top));
-  if (file !== null && problems.length === 0) return file;
+  const parsed = readYaml(text, schema, fileOf);
+  if ('file' in parsed) return parsed.file;
   throw new CliError({
     exit: CLI_EXIT.usage,
     what: `${path} is not a file of commands`,
-    why: [...problems, ...yaml.suspects].map(lineProblemText).join('\n'),
+    why: problemLines(parsed.problems.map(lineProblemText)).join('\n'),
     todo: 'see docs/operations/prove.md',
   });
 }
 
-function fileOf(top: Part): CommandsFile {
-  const parts = top.fields([...BREAKS, 'restore', 'machines']);
-  const given = BREAKS.filter((action) => parts[action].isGiven);
-  if (given.length === 0) top.fail(`the file has none of ${BREAKS.join(', ')}`);
-  const nameOf = (text: string) => (SAFE_NAME.test(text) ? text : undefined);
+function fileOf(written: z.output<typeof schema>, { fail }: Report): CommandsFile {
+  const given = BREAKS.filter((action) => written[action] !== undefined);
+  if (given.length === 0) fail([], `the file has none of ${BREAKS.join(', ')}`);
   return {
-    machines: parts.machines.items().flatMap((item) => item.as('a name', nameOf) ?? []),
-    breaks: new Map(given.map((action) => [action, wordsOf(parts[action])])),
-    restore: wordsOf(parts.restore),
+    machines: written.machines?.flatMap((name) => name ?? []) ?? [],
+    breaks: new Map(given.map((action) => [action, written[action] ?? []])),
+    restore: written.restore ?? [],
   };
-}
-
-/** A text is split at white space. A list allows words with spaces. */
-function wordsOf(part: Part): Words {
-  const words =
-    part.isText || !part.isGiven
-      ? (part.as('a command', (text) => text.split(/\s+/)) ?? [])
-      : part.items().flatMap((item) => item.as('a word; quote it if it has braces', String) ?? []);
-  const named = words.filter((word) => /\{(node|host)\}/.test(word));
-  if (part.isGiven && named.length === 0)
-    part.fail(`${part.name} has neither {host} nor {node}, so it is the same for every machine`);
-  if (words.some((word) => /\s/.test(word) && word.search(PLACE) >= 0))
-    part.fail(`${part.name} has a name inside a shell line; pass it as an argument of its own`);
-  if (part.isText && words.some((word) => /^["']|^[|&;<>]+$/.test(word)))
-    part.fail(`${part.name} is not run by a shell; write it as a list, or call a script`);
-  return words;
 }
 
 /** One command for each victim; equal ones run once. @throws CliError */

@@ -1,7 +1,7 @@
 /** RocketMQ's broker configuration, as tools read and change it. The keys that can be changed are settings of the cluster. */
 
 import { SECOND_MS } from '../../../../base/durations.ts';
-import { decodeProperties, parseProperties } from '../../../../base/java-properties.ts';
+import { parseProperties } from '../../../../base/java-properties.ts';
 import type { SettingKey, SettingValue } from '../../../../protocol/cluster-settings.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import type { SettingPlan, SettingRow } from '../../../../protocol/requests/settings.ts';
@@ -91,10 +91,11 @@ function rowsIn(body: Uint8Array): readonly SettingRow[] {
     const why = `The properties have ${body.length} bytes; the limit is ${LIMITS.configSizeBytesMax}.`;
     throw new Refusal(CODE.invalidParameter, why);
   }
+  const properties = parseProperties(Buffer.from(body).toString());
+  if (typeof properties === 'string')
+    throw new Refusal(CODE.invalidParameter, `Nothing was changed: ${properties}`);
   // The last value of a key counts, as in Java.
-  const values = new Map(
-    parseProperties(decodeProperties(body)).map(({ value, word }) => [word, value]),
-  );
+  const values = new Map(properties.map(({ value, word }) => [word, value]));
   return [...values].map(([name, value]) => rowOf(name, value.trim()));
 }
 

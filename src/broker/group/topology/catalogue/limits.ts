@@ -1,7 +1,8 @@
 /** Bounds of the work on the catalogue. */
+import { BROKER_GROUP_COUNT_MAX } from '../../../../protocol/broker-group-count.ts';
+
 export const CATALOGUE = {
-  /** Physical offsets that classic clients see have ten bits for the number of a broker group. */
-  brokerGroupNumberMax: 1_000,
+  brokerGroupNumberMax: BROKER_GROUP_COUNT_MAX,
   /** Items in one answer, and so in one entry of a copy. */
   itemsPerPageMax: 128,
   /** A page ends early once its items have this many rules and spans. */
