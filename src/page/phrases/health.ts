@@ -87,7 +87,6 @@ export const healthZh: Readonly<Record<keyof typeof HEALTH, string>> = {
   deletionPaused: '不按时间或大小删除任何数据',
   timersPaused: '定时消息和事务回查处于等待状态',
   queuesPaused: '其固定队列不接收消息',
-  nodesNotStarted: '它的部分节点尚未启动。',
   hasChosenHome: '{brokerGroup} 已选择 {home} 保存目录',
   hasNotChosenHome: '{brokerGroup} 尚未选择 {home} 保存目录',
   groupsUnlisted: '没有 NameServer 列出 Broker 组',

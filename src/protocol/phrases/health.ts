@@ -90,7 +90,6 @@ export const HEALTH = {
   deletionPaused: 'nothing is deleted by age or size',
   timersPaused: 'delayed messages and transaction checks wait',
   queuesPaused: 'its fixed queues take no messages',
-  nodesNotStarted: 'Some of its nodes have not started.',
   hasChosenHome: '{brokerGroup} has chosen {home} for it',
   hasNotChosenHome: '{brokerGroup} has not chosen {home} for it',
   groupsUnlisted: 'no name server lists the broker groups',

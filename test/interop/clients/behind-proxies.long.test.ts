@@ -132,7 +132,6 @@ test('Java behind proxies', { concurrency: true, skip }, (t) =>
     const brokerArgs = ['--advertise-grpc', `localhost:${port}`, ...checks];
     const cluster = await TestCluster.start({ brokerArgs, segmentSizeBytes: 64 * MIB });
     owner.after(() => cluster.close());
-    await new Operator(cluster).change({ kind: 'finalizeFeatures', level: LEVEL_OF.suspects });
     const runs = (['nginx', 'haproxy'] as const).map(async (name, at) => {
       const place = { name, host: `127.0.0.${2 + at}`, port };
       // The test is skipped without the program.

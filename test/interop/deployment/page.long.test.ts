@@ -168,7 +168,6 @@ async function pauseAndResume({ open, page }: Shop): Promise<void> {
 }
 
 async function showSuspects({ cluster, open, page }: Shop, owner: Owner): Promise<void> {
-  await new Operator(cluster).change({ kind: 'finalizeFeatures', level: LEVEL_OF.suspects });
   const client = clientOf(cluster);
   owner.after(async () => client.close());
   const [brokerGroup] = await client.directory.groups();

@@ -27,10 +27,6 @@ test('kill -9 of the leader: what it was handing out comes again, and nothing el
   await owning(async (owner) => {
     const cluster = await TestCluster.start();
     owner.after(() => cluster.close());
-    await new Operator(cluster).change({
-      kind: 'finalizeFeatures',
-      level: LEVEL_OF.vouchedRenewal,
-    });
     const leader = await cluster.leader();
     for (const node of cluster.nodes) await handsOut(owner, node);
     await cluster.kill(leader);

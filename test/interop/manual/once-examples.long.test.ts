@@ -24,10 +24,6 @@ async function open(owner: Owner) {
     equal(end.code, 0, end.stderr);
     return end.stdout;
   };
-  await waitFor(
-    'the feature level',
-    async () => JSON.parse(await run('features -o json')).level >= LEVEL_OF.once || null,
-  );
   for (const topic of TOPICS) await run(`topic create ${topic} --once 7d`);
   return { cluster, directory, run };
 }

@@ -32,7 +32,6 @@ for (const [kind, mode] of [
       await owning(async (owner) => {
         const cluster = await TestCluster.start();
         owner.after(() => cluster.close());
-        await new Operator(cluster).change({ kind: 'finalizeFeatures', level: LEVEL_OF.suspects });
         const own = clientOf(cluster);
         owner.after(async () => own.close());
         await own.topicPut(TOPIC, 4);
@@ -82,7 +81,6 @@ testWith(
       const [group, backlogCount, threadCount] = [`${TOPIC}-push`, 1_000, 20];
       const cluster = await TestCluster.start();
       owner.after(() => cluster.close());
-      await new Operator(cluster).change({ kind: 'finalizeFeatures', level: LEVEL_OF.suspects });
       const own = clientOf(cluster);
       owner.after(async () => own.close());
       await own.topicPut(TOPIC, 4);

@@ -35,10 +35,6 @@ export const bankWorkload: Workload = {
     if (typeof prepared === 'string') throw new Error(`This workload ${prepared}`);
     program = prepared;
     const { nodeId } = cluster.nodes[0]!;
-    await until('the feature level', HEAL_TIMEOUT_MS, async () => {
-      const { output } = await cluster.operator.atNode(nodeId, 'features', '-o', 'json');
-      return Number(/"level":(\d+)/.exec(output)?.[1]) >= LEVEL_OF.once || null;
-    });
     for (const topic of Object.values(BANK_TOPICS)) {
       const { code, output } = await cluster.operator.atNode(
         nodeId,
