@@ -1,4 +1,4 @@
-/** At feature level 5, a broker group that has joined takes every item as the catalogue has it, and keeps no form of its own. */
+/** A broker group that has joined takes every item as the catalogue has it, and keeps no form of its own. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';

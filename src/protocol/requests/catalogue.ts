@@ -308,7 +308,7 @@ export const catalogueOverride = defineRequest('catalogueOverride', 2085, {
     isDeleted: field(6, optional(flag)),
   },
   answer: answer('catalogueOverridden', 2085, {
-    /** false: the catalogue no longer has the item with this id, or a broker group is below the feature level. */
+    /** false: the catalogue no longer has the item with this id. One of 0.6.0 also says so until it has read all feature levels. */
     isStored: field(1, flag),
   }),
   routeBy: 'catalogue',

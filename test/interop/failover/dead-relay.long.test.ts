@@ -5,9 +5,7 @@
 
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEVEL_OF } from '../../../src/protocol/level-of.ts';
 import type { Answer, RawClient } from '../../grpc/raw-client.ts';
-import { Operator } from '../helpers/operator.ts';
 import { type Owner, owning } from '../helpers/owner.ts';
 import {
   ackRaw,

@@ -4,7 +4,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../../src/bin/library.ts';
-import { LEVEL_OF } from '../../../src/protocol/level-of.ts';
 import { aWorkingDirectory, CommandProcess, mqRaft } from '../helpers/dev-process.ts';
 import { exampleProgram } from '../helpers/foreign-programs.ts';
 import { testWith } from '../helpers/foreign-scenes.ts';

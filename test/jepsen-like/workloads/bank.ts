@@ -1,16 +1,10 @@
-/**
- * The official Java clients move money through two topics that store each key once. Two branches, one for each protocol,
- * relay the same outbox of transfers. One books the debits and the other the credits. Each is killed again and again between
- * a handler's send and its acknowledgement, and then repeats the end of the outbox.
- */
-import { LEVEL_OF } from '../../../src/protocol/level-of.ts';
 import { ForeignClient } from '../../interop/helpers/foreign-client.ts';
 import { bankProgram, type ForeignProgram } from '../../interop/helpers/foreign-programs.ts';
 import { owning } from '../../interop/helpers/owner.ts';
 import { Prng } from '../../prng.ts';
 import { until } from '../harness/cluster.ts';
 import { BANK_TOPICS } from '../history/bank.ts';
-import { DRAIN_TIMEOUT_MS, HEAL_TIMEOUT_MS } from '../limits.ts';
+import { DRAIN_TIMEOUT_MS } from '../limits.ts';
 import { told } from './keyed.ts';
 import type { Workload, WorkloadContext } from './workload.ts';
 

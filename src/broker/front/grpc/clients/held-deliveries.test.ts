@@ -1,11 +1,13 @@
 /** The share of a user. test/broker/held-deliveries.test.ts has what is renewed. */
-import { deepEqual } from 'node:assert/strict';
+
+import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../../../../test/memory/manual-clock.ts';
 import type { BrokerGateway, DeliveredMessage } from '../../../common/broker-api.ts';
 import { AUTO_RENEW } from '../../../common/limits/consume.ts';
 import { Closing } from '../closing.ts';
 import { EndpointCounters } from '../counters.ts';
+import { LEAVE_LIMITS } from '../limits.ts';
 import { AnswerPath } from './answer-path.ts';
 import { HeldDeliveries } from './held-deliveries.ts';
 
@@ -38,4 +40,10 @@ test('while one user holds ten times its share, the messages of another are rene
   for (let at = 0; at < 40; at++) held.onUnread(`a${at}`);
   hold('a', 400);
   deepEqual(await renewedCounts(), [2, 0]);
+});
+
+// Or a rolling restart would give to others what a client works on.
+test('messages are renewed before a node that is left by its clients may stop', () => {
+  const renewedAfterMs = AUTO_RENEW.invisibleMs - AUTO_RENEW.renewBelowMs + AUTO_RENEW.scanPeriodMs;
+  ok(renewedAfterMs < LEAVE_LIMITS.heldMs);
 });

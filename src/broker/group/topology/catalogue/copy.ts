@@ -172,7 +172,7 @@ export class Copy {
     if (steps.length > 0) await this.#write(term, this.#head.row, steps, readAt);
   }
 
-  /** Takes the settings that were copied while this group's feature level could not store them. */
+  /** Takes the settings that were copied below feature level 4, which could not store them. */
   async takeSkippedSettings(): Promise<void> {
     const { state } = this.#context;
     if (this.#head.row.phase !== 'following') return;
