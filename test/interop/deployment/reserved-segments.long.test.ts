@@ -1,4 +1,4 @@
-/** The built broker, a bundle, finds the optional package that reserves its segments (ADR-19). */
+/** The built broker, a bundle, reserves its segments (ADR-19). */
 import { doesNotMatch } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';

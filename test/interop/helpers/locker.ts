@@ -32,7 +32,7 @@ const SCRIPT = `
     }
   }`;
 
-/** Starts a process that does not find the program `flock`: the kernel's lock is not to be had. */
+/** Starts a process that does not find the program `flock`, without which 0.6.0 takes no lock of the kernel. */
 export const WITHOUT_FLOCK = ['env', 'PATH=/nowhere'] as const;
 
 export interface LockerOptions {

@@ -1,19 +1,14 @@
-/**
- * Real processes that want one directory: starting together, killed, in containers of their own, with the
- * kernel's lock and without it. The laws on a model are in src/io/node/lock/disk-lock-claim.test.ts.
- */
+/** Real processes that want one directory: starting together, killed, and in containers of their own. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { CONTAINER, whyNoContainers } from '../helpers/containers.ts';
-import { Locker, WITHOUT_FLOCK } from '../helpers/locker.ts';
+import { Locker } from '../helpers/locker.ts';
 import { type Owner, owning } from '../helpers/owner.ts';
 
 const STARTS = 50;
-/** Where a newcomer has to watch the directory for some seconds first. */
-const SLOW_STARTS = 8;
 
 function newDirectory(owner: Owner): string {
   const directory = mkdtempSync(join(tmpdir(), 'mq-raft-lock-'));
@@ -33,30 +28,18 @@ async function race(first: Locker, second: Locker, directory: string): Promise<v
 suite('one directory, two processes', { timeout: 170_000 }, () => {
   const inContainer = ['unshare', ...CONTAINER];
   const noContainers = whyNoContainers() ?? false;
-  for (const { name, launcher, skip, starts } of [
-    { name: 'on one machine', launcher: [], skip: false, starts: STARTS },
-    { name: 'in two containers', launcher: inContainer, skip: noContainers, starts: STARTS },
-    {
-      name: 'without the lock of the kernel',
-      launcher: WITHOUT_FLOCK,
-      skip: false,
-      starts: STARTS,
-    },
-    {
-      name: 'in two containers without the lock of the kernel',
-      launcher: [...inContainer, ...WITHOUT_FLOCK],
-      skip: noContainers,
-      starts: SLOW_STARTS,
-    },
+  for (const { name, launcher, skip } of [
+    { name: 'on one machine', launcher: [], skip: false },
+    { name: 'in two containers', launcher: inContainer, skip: noContainers },
   ]) {
-    test(`${name}: of two that start together exactly one wins, ${starts} times`, {
+    test(`${name}: of two that start together exactly one wins, ${STARTS} times`, {
       skip,
     }, async () => {
       await owning(async (owner) => {
         const directory = newDirectory(owner);
         const first = await Locker.start(owner, { launcher });
         const second = await Locker.start(owner, { launcher });
-        for (let count = 0; count < starts; count++) await race(first, second, directory);
+        for (let count = 0; count < STARTS; count++) await race(first, second, directory);
         deepEqual(readdirSync(directory), []);
       });
     });

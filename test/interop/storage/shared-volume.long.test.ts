@@ -5,7 +5,7 @@
 import { equal, match } from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
@@ -76,21 +76,6 @@ suite('two containers on one volume', {
       const third = await startContainer(owner, 'third', volume);
       equal(third.end, null);
       match(readFileSync(join(volume, 'LOCK'), 'utf8'), /"host":"third"/);
-    });
-  });
-
-  test('a broker that was robbed of its LOCK by a release that does not see it ends', async () => {
-    await owning(async (owner) => {
-      const volume = mkdtempSync(join(tmpdir(), 'mq-raft-volume-'));
-      owner.after(async () => rmSync(volume, { recursive: true }));
-      const { child, end } = await startContainer(owner, 'first', volume);
-      equal(end, null);
-      const closed = once(child, 'close');
-      // What c32f520 does in another container.
-      rmSync(join(volume, 'LOCK'));
-      writeFileSync(join(volume, 'LOCK'), '{"pid":1,"bootId":"x","startTime":"7"}\n');
-      const [code] = await inTime('the broker to end', closed);
-      equal(code, DIRECTORY_LOCKED);
     });
   });
 });

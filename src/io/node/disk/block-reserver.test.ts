@@ -11,10 +11,12 @@ const SIZE_BYTES = 3 * MIB;
 const root = mkdtempSync(join(tmpdir(), 'mq-raft-reserve-'));
 after(() => rmSync(root, { recursive: true }));
 
-function aDisk(load?: () => Fallocate) {
+function aDisk(fallocate?: Fallocate) {
   const directory = mkdtempSync(join(root, 'disk-'));
   const complaints: string[] = [];
-  const disk = new NodeDisk({ reserver: new BlockReserver((why) => complaints.push(why), load) });
+  const disk = new NodeDisk({
+    reserver: new BlockReserver((why) => complaints.push(why), fallocate),
+  });
   /** @returns how the file came about, once it is whole */
   const prepare = async (mayReserve = true, signal = new AbortController().signal) => {
     const path = join(directory, 'segment');
@@ -45,27 +47,22 @@ test('the error of the real call comes back by its name', onLinux, async () => {
   assert.deepEqual(complaints, ['fallocate failed with EBADF']);
 });
 
-test('the C library stays unloaded until a file may be reserved', async () => {
-  const { complaints, prepare } = aDisk(() => assert.fail('loaded'));
+test('nothing is reserved unless the caller allows it', async () => {
+  const { complaints, prepare } = aDisk(() => assert.fail('reserved'));
   assert.equal(await prepare(false), 'filled');
   await assert.rejects(prepare(true, AbortSignal.abort()), { code: 'ABORTED' });
   assert.deepEqual(complaints, []);
 });
 
-for (const [why, load] of [
-  ['fallocate failed with ENOTSUP', () => async () => 'ENOTSUP'],
-  ['no such package', () => assert.fail('no such package')],
-] as const) {
-  test(`${why}: every file is filled, and the reason is told once`, async () => {
-    const { complaints, prepare } = aDisk(load);
-    assert.deepEqual([await prepare(), await prepare()], ['filled', 'filled']);
-    assert.deepEqual(complaints, [why]);
-  });
-}
+test('where the file system cannot reserve, every file is filled, and the reason is told once', async () => {
+  const { complaints, prepare } = aDisk(async () => 'ENOTSUP');
+  assert.deepEqual([await prepare(), await prepare()], ['filled', 'filled']);
+  assert.deepEqual(complaints, ['fallocate failed with ENOTSUP']);
+});
 
 test('an interrupted call is tried again for the next file', async () => {
   let callCount = 0;
-  const { complaints, prepare } = aDisk(() => async () => {
+  const { complaints, prepare } = aDisk(async () => {
     callCount++;
     return 'EINTR';
   });
@@ -75,7 +72,7 @@ test('an interrupted call is tried again for the next file', async () => {
 
 for (const code of ['ENOSPC', 'EDQUOT', 'EIO']) {
   test(`${code} is an error of the disk, and leaves no file`, async () => {
-    const { directory, complaints, prepare } = aDisk(() => async () => code);
+    const { directory, complaints, prepare } = aDisk(async () => code);
     await assert.rejects(prepare(), { name: 'DiskError', code });
     assert.deepEqual([readdirSync(directory), complaints], [[], []]);
   });

@@ -38,7 +38,7 @@ import { alignedMemory, O_DIRECT } from './aligned-memory.ts';
 import type { BlockReserver } from './block-reserver.ts';
 import { DirectReader } from './direct-reader.ts';
 import { type LogWriterOptions, NodeLogWriter } from './disk-log-writer.ts';
-import { RoomReader } from './disk-room.ts';
+import { roomOf } from './disk-room.ts';
 import { removeInSteps } from './remove-in-steps.ts';
 
 /** Stored files hold messages or secrets, so only their owner may read them. Existing files keep their mode. */
@@ -51,9 +51,6 @@ const READ_HANDLES_MAX = 64;
 const PREALLOCATE_STEP_SIZE_BYTES = MIB;
 /** Growing a file costs a journal commit per sync, so not every step is synced. */
 const PREALLOCATE_STEPS_PER_SYNC = 8;
-
-/** Shared, so that each file system's block size is looked up once. */
-const rooms = new RoomReader();
 
 export interface NodeDiskOptions
   extends Partial<Pick<LogWriterOptions, 'watch' | 'cachesAllWrites'>> {
@@ -205,7 +202,7 @@ export class NodeDisk implements Disk {
   }
 
   async room(directory: string): Promise<DiskRoom> {
-    return attempting('look at', directory, () => rooms.read(directory));
+    return attempting('look at', directory, () => roomOf(directory));
   }
 
   syncDirectory(directory: string): Promise<void> {

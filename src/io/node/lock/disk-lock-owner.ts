@@ -1,8 +1,6 @@
 /**
- * The content of LOCK, which names the owning process, and whether that process is alive. The owner may be in another
- * pid namespace (container) or on another host, where its pid means nothing.
- *
- * The first three fields are those of c32f520, which reads no others.
+ * The content of LOCK, which names the owning process. It may be in another pid namespace (container) or on another
+ * host, where its pid means nothing.
  */
 import { readFile, readlink } from 'node:fs/promises';
 import { hostname } from 'node:os';
@@ -27,11 +25,9 @@ export interface Owner {
   readonly host: string | null;
   /** ISO 8601, by the clock of the owner. */
   readonly since: string | null;
-  /** Whether the owner also has the lock of the kernel (disk-lock-kernel.ts). */
-  readonly hasKernelLock: boolean | null;
 }
 
-export async function ownerHere(hasKernelLock: boolean): Promise<Owner> {
+export async function ownerHere(): Promise<Owner> {
   return {
     pid: process.pid,
     bootId: (await readIfThere(BOOT_ID_PATH))?.trim() ?? '',
@@ -39,17 +35,18 @@ export async function ownerHere(hasKernelLock: boolean): Promise<Owner> {
     pidNamespace: await readPidNamespace(),
     host: hostname(),
     since: new Date().toISOString(),
-    hasKernelLock,
   };
 }
 
 /** @returns null if LOCK is missing or cannot be parsed */
 export async function readOwner(directory: string): Promise<Owner | null> {
+  const text = await readIfThere(join(directory, LOCK_NAME));
+  if (text === null) return null;
   try {
-    const value: unknown = JSON.parse(await readFile(join(directory, LOCK_NAME), 'utf8'));
+    const value: unknown = JSON.parse(text);
     if (typeof value !== 'object' || value === null) return null;
     const fields = value as Partial<Record<keyof Owner, unknown>>;
-    const { pid, bootId, startTime, hasKernelLock } = fields;
+    const { pid, bootId, startTime } = fields;
     if (typeof pid !== 'number' || !Number.isInteger(pid) || pid <= 0) return null;
     return {
       pid,
@@ -58,10 +55,9 @@ export async function readOwner(directory: string): Promise<Owner | null> {
       pidNamespace: textOf(fields.pidNamespace),
       host: textOf(fields.host),
       since: textOf(fields.since),
-      hasKernelLock: typeof hasKernelLock === 'boolean' ? hasKernelLock : null,
     };
   } catch (error) {
-    if (error instanceof SyntaxError || codeOf(error) === 'ENOENT') return null;
+    if (error instanceof SyntaxError) return null;
     throw error;
   }
 }
@@ -70,45 +66,16 @@ function textOf(value: unknown): string | null {
   return typeof value === 'string' ? value : null;
 }
 
-/** `unknown`: the directory must be watched to find out. */
-export type Presence = 'alive' | 'gone' | 'unknown';
-
-/** @param isAlone `self` holds the kernel's lock on a local file system, so no earlier holder of that lock is alive */
-export async function presenceOf(
-  owner: Owner | null,
-  self: Owner,
-  isAlone: boolean,
-): Promise<Presence> {
-  // LOCK is published atomically, so only a power cut leaves an unreadable one.
-  if (owner === null) return isAlone ? 'gone' : 'unknown';
-  if (couldSee(owner, self)) {
-    if (await isRunning(owner)) {
-      // Without a start time, the pid may have been reused by another process.
-      const isCertain = owner.startTime !== '' || owner.pidNamespace === null;
-      return isCertain ? 'alive' : 'unknown';
-    }
-    if (owner.pidNamespace !== null || self.pidNamespace === '') return 'gone';
-  }
-  // c32f520 takes no kernel lock, so such an owner in another container is invisible from here.
-  return isAlone && owner.hasKernelLock !== false ? 'gone' : 'unknown';
+/** The start time tells the owner from a later process with its pid. */
+export async function isRunningHere(owner: Owner | null): Promise<boolean> {
+  if (owner === null) return false;
+  return couldSee(owner, await ownerHere()) && (await readStartTime(owner.pid)) === owner.startTime;
 }
 
 /** Whether the owner's pid would be visible to `self`. */
 function couldSee(owner: Owner, self: Owner): boolean {
   if (owner.bootId !== self.bootId) return false;
   return owner.pidNamespace === null || owner.pidNamespace === self.pidNamespace;
-}
-
-async function isRunning(owner: Owner): Promise<boolean> {
-  if (owner.startTime !== '') return (await readStartTime(owner.pid)) === owner.startTime;
-  try {
-    process.kill(owner.pid, 0);
-    return true;
-  } catch (error) {
-    if (codeOf(error) === 'ESRCH') return false;
-    if (codeOf(error) === 'EPERM') return true;
-    throw error;
-  }
 }
 
 /** The subject of a message that continues with "is using it". */
@@ -148,7 +115,7 @@ async function readIfThere(path: string): Promise<string | null> {
     return await readFile(path, 'utf8');
   } catch (error) {
     // ESRCH: the process ended between opening and reading its file.
-    if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ESRCH') return null;
+    if (['ENOENT', 'ENOTDIR', 'ESRCH'].includes(codeOf(error))) return null;
     throw error;
   }
 }

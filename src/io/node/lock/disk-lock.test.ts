@@ -11,6 +11,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { Session } from 'node:inspector/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,6 +21,8 @@ import { setImmediate } from 'node:timers/promises';
 import { openCountOf } from '../../../../test/open-files.ts';
 import { FatalError } from '../../../base/errors.ts';
 import { lockDirectory } from './disk-lock.ts';
+import { ownerHere } from './disk-lock-owner.ts';
+import { flock } from './flock.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'mq-raft-lock-'));
 const children: ChildProcess[] = [];
@@ -91,14 +94,51 @@ test('of several processes that find the lock of a dead one, exactly one wins', 
   for (const { said } of racers) assert.match(said, /^(locked|directoryLocked: )/);
 });
 
-test('the file alone keeps others away from a live owner', async () => {
-  // As seen from another network namespace, where the socket of the owner is invisible.
+for (const [name, whose] of [
+  ['.', 'the directory, as 0.6.0 takes it,'],
+  ['LOCK', 'the file, as another machine sees it,'],
+] as const) {
+  test(`a lock on ${whose} excludes and is excluded`, async () => {
+    const directory = newDirectory();
+    const path = join(directory, name);
+    const lock = await lockDirectory(directory);
+    {
+      await using file = await open(path, 'r');
+      assert.equal(await flock(file, 'exclusive'), 'EAGAIN');
+    }
+    await lock.release();
+    writeFileSync(join(directory, 'LOCK'), 'of the other');
+    await using file = await open(path, 'r');
+    assert.equal(await flock(file, 'exclusive'), null);
+    await assert.rejects(lockDirectory(directory), { reason: 'directoryLocked' });
+    assert.equal(readFileSync(join(directory, 'LOCK'), 'utf8'), 'of the other');
+  });
+}
+
+test('a running process that LOCK names keeps the directory, even without the lock of the kernel', async () => {
   const directory = newDirectory();
-  const other = newDirectory();
-  const { said } = await lockElsewhere(other);
-  assert.equal(said, 'locked');
-  writeFileSync(join(directory, 'LOCK'), readFileSync(join(other, 'LOCK')));
+  writeFileSync(join(directory, 'LOCK'), JSON.stringify(await ownerHere()));
   await assert.rejects(lockDirectory(directory), { reason: 'directoryLocked' });
+});
+
+test('a file system without locks is refused', async () => {
+  const directory = newDirectory();
+  await assert.rejects(
+    lockDirectory(directory, async () => 'ENOLCK'),
+    { reason: 'badConfiguration', message: /has no working locks \(flock failed with ENOLCK\)/ },
+  );
+  assert.equal(openCountOf(directory), 0);
+});
+
+test('a child process does not inherit the lock', async () => {
+  const directory = newDirectory();
+  const lock = await lockDirectory(directory);
+  const child = spawn('cat');
+  children.push(child);
+  await once(child, 'spawn');
+  await lock.release();
+  await (await lockDirectory(directory)).release();
+  assert.equal(child.exitCode, null);
 });
 
 test('the lock of a process that has ended and was not collected is taken over', async () => {
@@ -138,15 +178,14 @@ for (const { name, text } of stale) {
   });
 }
 
-test('what killed processes left is cleared away', async () => {
+test('what killed processes of earlier releases left does no harm', async () => {
   const directory = newDirectory();
   writeFileSync(join(directory, 'LOCK'), '');
   writeFileSync(join(directory, 'LOCK.17.0123456789abcdef'), '');
   mkdirSync(join(directory, 'LOCK.takeover'));
   const lock = await lockDirectory(directory);
-  assert.deepEqual(readdirSync(directory), ['LOCK']);
+  assert.equal(JSON.parse(readFileSync(join(directory, 'LOCK'), 'utf8')).pid, process.pid);
   await lock.release();
-  assert.deepEqual(readdirSync(directory), []);
 });
 
 test('a lock that its caller has dropped is held all the same', async () => {

@@ -1,155 +1,109 @@
 /**
- * Keeps two processes from using one directory, even on different machines. It takes three locks in order:
+ * Keeps two processes from using one directory, by flock(2) on the directory and on its file LOCK. The directory's lock
+ * cannot be deleted, but a network file system passes only the locks of files on to other machines.
  *
- * 1. The kernel's lock on the directory (disk-lock-kernel.ts), which all processes of one machine see.
- * 2. On Linux, a listening socket in the abstract namespace, named by the directory's device and inode. It stays
- *    because c32f520 has no other lock that ends with its process. It does not reach across network namespaces
- *    (containers).
- * 3. The file LOCK, which names its owner and is touched as a heartbeat. It decides where the kernel cannot:
- *    disk-lock-claim.ts.
- *
- * A process that still loses the directory ends before it acknowledges anything more: disk-lock-guard.ts.
+ * LOCK names the owner (disk-lock-owner.ts). Every owner creates a new one, so that an earlier owner whom the lock did
+ * not reach ends before it acknowledges anything more (disk-lock-guard.ts).
  */
-
-import { stat } from 'node:fs/promises';
-import { createServer, type Server } from 'node:net';
+import { constants } from 'node:fs';
+import { type FileHandle, open, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
 import { FatalError } from '../../../base/errors.ts';
 import type { DirectoryLock } from '../../disk.ts';
-import { attempting, codeOf } from '../disk-errors.ts';
-import { sharedDelayMs } from '../shared-wake-ups.ts';
-import { BEAT_EVERY_MS, claim } from './disk-lock-claim.ts';
-import { LockFile } from './disk-lock-file.ts';
-import type { LockGuard } from './disk-lock-guard.ts';
-import { isLocal, type KernelLock, takeKernelLock } from './disk-lock-kernel.ts';
-import { nameOf, ownerHere, presenceOf, readOwner } from './disk-lock-owner.ts';
+import { attempting } from '../disk-errors.ts';
+import { isTaken, type LockGuard } from './disk-lock-guard.ts';
+import { isRunningHere, LOCK_NAME, nameOf, ownerHere, readOwner } from './disk-lock-owner.ts';
+import { BUSY, flock } from './flock.ts';
+
+/** A probe (lock-probe.ts) holds the lock briefly, so a busy lock is tried again. */
+const ATTEMPTS_MAX = 4;
+const ATTEMPT_PAUSE_MS = 30;
 
 export interface GuardedLock extends DirectoryLock {
   readonly guard: LockGuard;
 }
 
-/** @throws FatalError `directoryLocked` */
-export async function lockDirectory(directory: string): Promise<GuardedLock> {
-  const kernel = await takeKernelLock(directory, 'exclusive');
-  if (kernel.kind === 'busy') throw await lockedError(directory);
-  let socket: Server | null = null;
-  const giveBack = async (): Promise<void> => {
-    await closeServer(socket);
-    if (kernel.kind === 'held') await kernel.handle.close();
-  };
-  try {
-    if (process.platform === 'linux') socket = await bindLockSocket(directory);
-    const file = await takeLockFile(directory, kernel);
-    return new HeldLock(directory, file, giveBack);
-  } catch (error) {
-    await giveBack();
-    throw error;
-  }
-}
-
-/** The name of the lock's socket in the abstract namespace of Linux. */
-export function lockSocketName(dev: number, ino: number): string {
-  return `\0mq-raft-${dev}-${ino}`;
-}
-
-async function bindLockSocket(directory: string): Promise<Server> {
-  const { dev, ino } = await attempting('look at', directory, () => stat(directory));
-  const server = createServer((connection) => connection.destroy());
-  server.unref();
-  try {
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject);
-      server.listen({ path: lockSocketName(dev, ino), exclusive: true }, () => {
-        server.off('error', reject);
-        resolve();
-      });
-    });
-  } catch (error) {
-    if (codeOf(error) !== 'EADDRINUSE') throw error;
-    throw await lockedError(directory);
-  }
-  return server;
-}
-
-async function closeServer(server: Server | null): Promise<void> {
-  if (server === null) return;
-  await new Promise<void>((resolve) => {
-    server.close(() => resolve());
-  });
-}
-
-async function takeLockFile(directory: string, kernel: KernelLock): Promise<LockFile> {
-  const isRemote = !(await isLocal(directory));
-  const hasKernelLock = kernel.kind === 'held';
-  const isAlone = hasKernelLock && !isRemote;
-  const self = await ownerHere(hasKernelLock);
-  const file = await LockFile.make({ directory, self, isAlone, isRemote });
-  try {
-    const isOurs = await attempting('lock', directory, () => claim(file, isAlone));
-    if (!isOurs) throw await lockedError(directory);
-    await attempting('lock', directory, () => file.removeLeftovers());
-    return file;
-  } catch (error) {
-    await file.close();
-    throw error;
-  }
-}
+/** The garbage collector would close the files of a lock that its caller has dropped. */
+const held = new Set<GuardedLock>();
 
 /**
- * Touches LOCK periodically and checks that it is still ours, so that an idle owner also notices a takeover. That
- * rejection is deliberately unhandled and ends the process.
- *
- * The timer keeps this object, and with it the kernel's lock, alive even if the caller drops it.
+ * @param lockCall replaced in tests
+ * @throws FatalError `directoryLocked`, or `badConfiguration` if the file system has no locks
  */
-class HeldLock implements GuardedLock {
-  readonly guard: LockGuard;
-  readonly #directory: string;
-  readonly #file: LockFile;
-  readonly #giveBack: () => Promise<void>;
-  #timer: NodeJS.Timeout;
-  #beating: Promise<void> = Promise.resolve();
-  #releasing: Promise<void> | null = null;
-
-  constructor(directory: string, file: LockFile, giveBack: () => Promise<void>) {
-    this.guard = file.guard;
-    this.#directory = directory;
-    this.#file = file;
-    this.#giveBack = giveBack;
-    this.#timer = this.#next();
+export async function lockDirectory(directory: string, lockCall = flock): Promise<GuardedLock> {
+  for (let attempts = 0; attempts < ATTEMPTS_MAX; attempts++) {
+    if (attempts > 0) await delay(ATTEMPT_PAUSE_MS);
+    const outcome = await attempting('lock', directory, () => tryLock(directory, lockCall));
+    if (typeof outcome !== 'string') return outcome;
+    if (outcome === BUSY) continue;
+    throw new FatalError(
+      'badConfiguration',
+      `Cannot lock ${directory}: its file system has no working locks (flock failed with ${outcome}). Use a local file system`,
+    );
   }
+  const who = (await userOf(directory)) ?? 'another process';
+  throw new FatalError('directoryLocked', `Cannot lock ${directory}: ${who} is using it`);
+}
 
-  release(): Promise<void> {
-    clearTimeout(this.#timer);
-    this.#releasing ??= this.#beating.finally(() => this.#file.remove()).finally(this.#giveBack);
-    return this.#releasing;
-  }
-
-  #next(): NodeJS.Timeout {
-    const beat = (): void => {
-      this.#beating = this.#beat();
-    };
-    return setTimeout(beat, sharedDelayMs(BEAT_EVERY_MS)).unref();
-  }
-
-  async #beat(): Promise<void> {
-    if (await this.#isLost()) throw await lostError(this.#directory);
-    if (this.#releasing === null) this.#timer = this.#next();
-  }
-
-  async #isLost(): Promise<boolean> {
-    try {
-      await this.#file.touch();
-      return !(await this.#file.isOurs());
-    } catch (error) {
-      // A full or failing disk, or no free descriptor. If another process takes over as a result, the guard notices.
-      if (codeOf(error) === 'UNKNOWN') throw error;
-      return false;
+/** @returns the lock, or the name of flock's error */
+async function tryLock(directory: string, lockCall: typeof flock): Promise<GuardedLock | string> {
+  const path = join(directory, LOCK_NAME);
+  const files: FileHandle[] = [];
+  let lock: GuardedLock | null = null;
+  try {
+    const folder = await open(directory, 'r');
+    files.push(folder);
+    const refusal = await lockCall(folder, 'exclusive');
+    if (refusal !== null) return refusal;
+    // A copy of a directory that is in use, or that of a 0.6.0 on a machine without the program `flock`.
+    if (await isRunningHere(await readOwner(directory))) return BUSY;
+    // The first round may find, lock and delete the file of an earlier owner.
+    for (let round = 0; round < 2; round++) {
+      const file = await open(path, constants.O_RDWR | constants.O_CREAT);
+      files.push(file);
+      const code = await lockCall(file, 'exclusive');
+      if (code !== null) return code;
+      const { ino, size } = await file.stat({ bigint: true });
+      const guard = { directory, path, file: ino };
+      // Its owner has deleted it since we opened it.
+      if (isTaken(guard)) return BUSY;
+      if (size === 0n) {
+        await file.writeFile(`${JSON.stringify(await ownerHere())}\n`);
+        lock = heldLock(guard, files);
+        return lock;
+      }
+      await rm(path);
     }
+    return BUSY;
+  } finally {
+    if (lock === null) await closeAll(files);
   }
 }
 
-async function lockedError(directory: string): Promise<FatalError> {
-  const who = (await userOf(directory)) ?? 'another process';
-  return new FatalError('directoryLocked', `Cannot lock ${directory}: ${who} is using it`);
+function heldLock(guard: LockGuard, files: readonly FileHandle[]): GuardedLock {
+  const release = async (): Promise<void> => {
+    try {
+      if (!isTaken(guard)) await rm(guard.path, { force: true });
+    } finally {
+      held.delete(lock);
+      await closeAll(files);
+    }
+  };
+  let releasing: Promise<void> | null = null;
+  const lock: GuardedLock = {
+    guard,
+    release: () => {
+      releasing ??= attempting('release', guard.path, release);
+      return releasing;
+    },
+  };
+  held.add(lock);
+  return lock;
+}
+
+async function closeAll(files: readonly FileHandle[]): Promise<void> {
+  await Promise.all(files.map((file) => file.close()));
 }
 
 /** @returns the fatal error for a process that has lost its directory */
@@ -159,9 +113,7 @@ export async function lostError(directory: string): Promise<FatalError> {
   return new FatalError('directoryLocked', `Cannot continue with ${directory}: ${how}`);
 }
 
-/** @returns null if LOCK names no process that may be alive; a new owner writes it shortly after taking the other locks */
 async function userOf(directory: string): Promise<string | null> {
-  const [owner, self] = [await readOwner(directory), await ownerHere(false)];
-  if (owner === null || (await presenceOf(owner, self, false)) === 'gone') return null;
-  return nameOf(owner, self);
+  const owner = await readOwner(directory);
+  return owner === null ? null : nameOf(owner, await ownerHere());
 }

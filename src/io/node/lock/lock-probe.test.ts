@@ -23,12 +23,7 @@ test('a locked directory has a holder until the lock is released', async () => {
   assert.equal(await lockHolder(directory), null);
 });
 
-const withoutSockets =
-  process.platform === 'linux' ? false : 'the abstract socket namespace needs Linux';
-
-test('a holder whose LOCK was removed is found all the same', {
-  skip: withoutSockets,
-}, async () => {
+test('a holder whose LOCK was removed is found all the same', async () => {
   const directory = aDirectory();
   const lock = await lockDirectory(directory);
   rmSync(join(directory, 'LOCK'));

@@ -35,8 +35,8 @@ const endsWhileLoading = `${loading}
   endProcess(${DISK_FAILED});`;
 
 /** As the watchdog does: the event loop hangs, and a thread ends the process. */
-const threadEndsWhileLoading = (prelude: string): string => `
-  const end = \`${prelude}
+const threadEndsWhileLoading = `
+  const end = \`
     const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads');
     import(${ending}).then(({ endProcess }) => {
       parentPort.postMessage('ready');
@@ -51,12 +51,11 @@ const threadEndsWhileLoading = (prelude: string): string => `
   Atomics.notify(go, 0);
   for (;;);`;
 
-async function endOf(prelude: string, body: string): Promise<number | string> {
+async function endOf(body: string): Promise<number | string> {
   const script = `
     import { once } from 'node:events';
     import { Worker } from 'node:worker_threads';
     import { endProcess } from ${ending};
-    ${prelude}
     ${body}`;
   const child = spawn(process.execPath, ['--input-type=module', '-e', script], {
     stdio: 'ignore',
@@ -67,26 +66,18 @@ async function endOf(prelude: string, body: string): Promise<number | string> {
   return code ?? signal;
 }
 
-for (const [how, prelude] of [
-  ['with koffi', ''],
-  ['without koffi', "Object.defineProperty(process, 'platform', { value: 'one without koffi' });"],
+for (const [when, body] of [
+  ['after its disk thread has failed', diskFails],
+  ['while threads are loading', endsWhileLoading],
+  ['from a thread, while the event loop hangs and threads are loading', threadEndsWhileLoading],
 ] as const) {
-  for (const [when, body] of [
-    ['after its disk thread has failed', diskFails],
-    ['while threads are loading', endsWhileLoading],
-    [
-      'from a thread, while the event loop hangs and threads are loading',
-      threadEndsWhileLoading(prelude),
-    ],
-  ] as const) {
-    test(`a process ends with its exit code ${when}, ${how}`, async () => {
-      const ends: (number | string)[] = [];
-      let left = ENDS;
-      const lane = async (): Promise<void> => {
-        while (left-- > 0) ends.push(await endOf(prelude, body));
-      };
-      await Promise.all(Array.from({ length: AT_ONCE }, lane));
-      deepEqual(ends, Array(ENDS).fill(DISK_FAILED));
-    });
-  }
+  test(`a process ends with its exit code ${when}`, async () => {
+    const ends: (number | string)[] = [];
+    let left = ENDS;
+    const lane = async (): Promise<void> => {
+      while (left-- > 0) ends.push(await endOf(body));
+    };
+    await Promise.all(Array.from({ length: AT_ONCE }, lane));
+    deepEqual(ends, Array(ENDS).fill(DISK_FAILED));
+  });
 }

@@ -125,9 +125,8 @@ test('process 1 of a container is ended although its thread pool hangs', inConta
   match(stderr, /a write or sync has been pending/);
 });
 
-test('process 1 of a container can kill itself without koffi', inContainer, async (t) => {
+test('process 1 of a container can kill itself', inContainer, async (t) => {
   const script = `import { killProcess } from ${ending};
-    Object.defineProperty(process, 'platform', { value: 'one without koffi' });
     process.stdout.write('up\\n', killProcess);`;
   const { ended } = await start(t, script, AS_PROCESS_1);
   const { code, stderr } = await ended;
