@@ -32,7 +32,7 @@ test('every package that leaves bytes in a program or the page is listed as bund
     mainFields: ['module', 'main'],
     jsx: 'automatic',
     jsxImportSource: 'preact',
-    external: ['@grpc/proto-loader', 'msgpackr-extract'],
+    external: ['@grpc/proto-loader', '@node-rs/crc32', 'msgpackr-extract'],
     plugins: [
       {
         name: 'lazy packages',

@@ -1,7 +1,6 @@
 /** Fills the directory of a stopped one-node group up to a number of messages, through its commit log and its state machine. */
 import { MIB } from '../../src/base/sizes.ts';
 import { advance } from '../../src/base/units.ts';
-import { useFastCrc32WhenBusy } from '../../src/node/broker/fast-crc32.ts';
 import { committedEntryOf } from '../../src/replica/committed-entry.ts';
 import type { StoredEntry } from '../../src/store/log/commit-log.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
@@ -33,7 +32,6 @@ export interface FillPlan {
 }
 
 export async function fill(plan: FillPlan): Promise<void> {
-  useFastCrc32WhenBusy(console.error);
   const { directory, shape = ALL_QUEUES } = plan;
   const appender = await LogAppender.open(directory, NODE, plan.segmentSizeBytes);
   const { disk, log, lastIndex } = appender;

@@ -1,8 +1,8 @@
 /**
- * CRC-32 (IEEE polynomial), the checksum of every byte we keep or send: native in Node, several
- * GB/s. Algorithm id 1 in the segment header (docs/format/commit-log.md).
+ * CRC-32 (IEEE polynomial), the checksum of every byte we keep or send (ADR-14). Algorithm id 1 in the segment header
+ * (docs/format/commit-log.md).
  */
-import { crc32 as zlibCrc32 } from 'node:zlib';
+import { createRequire } from 'node:module';
 
 export const CRC32_ALGORITHM_ID = 1;
 
@@ -13,18 +13,17 @@ const SLICE_SIZE_BYTES = 8;
 /** Entry 256 n + b is the effect of byte b followed by n zeros ("slicing by 8", Kounavis and Berry). */
 const TABLES = sliceTables();
 
-export type Crc32 = (bytes: Uint8Array, seed: number) => number;
+type Crc32 = (bytes: Uint8Array, seed: number) => number;
 
-let crc32OfLong: Crc32 = zlibCrc32;
-
-/** Replaces zlib's implementation in this thread (ADR-14). */
-export function useCrc32(implementation: Crc32): void {
-  crc32OfLong = implementation;
-}
+/** The first call loads the addon, which costs 15 ms that most commands need not spend. */
+let crc32OfLong: Crc32 = (bytes, seed) => {
+  crc32OfLong = createRequire(import.meta.url)('@node-rs/crc32').crc32;
+  return crc32OfLong(bytes, seed);
+};
 
 /** @returns an unsigned 32-bit value. `seed` continues a checksum over split bytes. A text counts as UTF-8. */
 export function crc32(bytes: Uint8Array | string, seed = 0): number {
-  return typeof bytes === 'string' ? zlibCrc32(bytes, seed) : crc32OfBytes(bytes, seed);
+  return crc32OfBytes(typeof bytes === 'string' ? Buffer.from(bytes) : bytes, seed);
 }
 
 function crc32OfBytes(bytes: Uint8Array, seed: number): number {

@@ -47,7 +47,6 @@ import { settledOrEnd } from '../process/server-settings.ts';
 import { VERSION } from '../process/version.ts';
 import { bootstrap } from './bootstrap.ts';
 import { type AskedOptions, type BrokerOptions, brokerOptionsOf } from './broker-options.ts';
-import { useFastCrc32WhenBusy } from './fast-crc32.ts';
 import {
   logDerivedEvent,
   logPeerEvent,
@@ -83,9 +82,6 @@ export async function runBroker(): Promise<void> {
   exitOnUncaught();
   const logger = createLogger(asked.logLevel, { process: 'broker', node: asked.nodeId });
   for (const note of notes) logger.warn({ event: 'config.note', note }, 'The configuration');
-  useFastCrc32WhenBusy((why) =>
-    logger.info({ event: 'process.slow_crc32', why }, 'Using the slower CRC-32 of zlib'),
-  );
   const starting = new AbortController();
   const { signal } = starting;
   // A stop during the start exits at once: every step of a start survives a crash.

@@ -1,8 +1,7 @@
 /**
- * Expands Zstandard frames (RFC 8878) with Node's decoder, or with fzstd where Node has none. fzstd moves its whole
- * window for each block and allocates what the frame asks for, so frames are measured first. The limits apply to both.
+ * Expands Zstandard frames (RFC 8878) with fzstd (ADR-1). It moves its whole window for each block and allocates what
+ * the frame asks for, so frames are measured first.
  */
-import zlib from 'node:zlib';
 import { Decompress } from 'fzstd';
 import { concatBytes, viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
@@ -22,10 +21,6 @@ const DESCRIPTOR_AT = 4;
 const BLOCK_HEADER_SIZE_BYTES = 3;
 const REPEATED_BYTE = 1;
 
-type Decoder = (frame: Uint8Array, options: { readonly maxOutputLength: number }) => Uint8Array;
-/** Node has this decoder since version 22.15. */
-const nodeDecoder: Decoder | undefined = Reflect.get(zlib, 'zstdDecompressSync');
-
 /** @throws CorruptionError if the body is invalid, or grows beyond `sizeBytesMax` */
 export function expandZstdFrames(
   body: Uint8Array,
@@ -43,7 +38,6 @@ export function expandZstdFrames(
     frames.push(bytes.subarray(0, sizeBytes));
     return sizeBytes;
   });
-  if (nodeDecoder !== undefined) return expandAll(frames, sizeBytesMax);
   // fzstd does not check that a block stays within its size: one of 12 bytes can keep it copying for many seconds.
   const plain = withinTime(timeoutMs, () => expandAll(frames, sizeBytesMax));
   if (plain === null) throw broken('it takes too much time');
@@ -59,10 +53,7 @@ function expandAll(frames: readonly Uint8Array[], sizeBytesMax: number): Uint8Ar
     parts.push(part);
   };
   try {
-    for (const frame of frames) {
-      if (nodeDecoder === undefined) new Decompress(take).push(frame, true);
-      else take(nodeDecoder(frame, { maxOutputLength: Math.max(1, sizeBytesMax - size) }));
-    }
+    for (const frame of frames) new Decompress(take).push(frame, true);
   } catch (error) {
     if (!(error instanceof Error) || error instanceof CorruptionError) throw error;
     throw broken(error.message);
