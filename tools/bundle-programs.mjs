@@ -84,13 +84,17 @@ const installedLmdbAddon = {
 };
 
 /** Libraries that few runs need. The AWS SDK is as large as a third of the command line. */
-const SEPARATE = ['src/io/node/s3/aws-sdk.ts', 'src/io/node/oidc/oidc-libraries.ts'];
+const SEPARATE = [
+  'src/io/node/s3/aws-sdk.ts',
+  'src/io/node/oidc/oidc-libraries.ts',
+  'src/io/x509-libraries.ts',
+];
 const bundleOf = (source) => `${basename(source, '.ts')}.cjs`;
 const separateLibraries = {
   name: 'separate-libraries',
   setup: ({ onResolve }) => {
     for (const source of SEPARATE) {
-      const filter = new RegExp(`/${basename(source)}$`);
+      const filter = new RegExp(`/${basename(source, '.ts')}\\.[jt]s$`);
       onResolve({ filter }, () => ({ path: `./${bundleOf(source)}`, external: true }));
     }
   },
@@ -119,7 +123,8 @@ async function writeBundle(name) {
     entryPoints: [`src/bin/${name}`.replace(/\.js$/, '.ts')],
     format: 'cjs',
     // grpc-js needs its loader only for the channelz and ORCA services, which no program offers.
-    external: ['@grpc/proto-loader'],
+    // The addon of crc32 is loaded from the installed package.
+    external: ['@grpc/proto-loader', '@node-rs/crc32'],
     // Values in LMDB are plain bytes, so msgpackr can do without its own addon.
     alias: { msgpackr: resolve('node_modules/msgpackr/index.js') },
     supported: { 'dynamic-import': false },

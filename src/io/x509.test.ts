@@ -7,11 +7,7 @@ import { createSelfSigned } from './x509.ts';
 const DAY_MS = 86_400_000;
 const NOW_MS = Date.UTC(2026, 0, 1);
 
-const host = fc.oneof(
-  fc.domain(),
-  fc.ipV4(),
-  fc.ipV6().filter((ip) => !ip.includes('.')),
-);
+const host = fc.oneof(fc.domain(), fc.ipV4(), fc.ipV6());
 
 test('a certificate is for its hosts, for its time, of its key and of itself', () => {
   fc.assert(

@@ -8,7 +8,7 @@ import { unreachable } from '../../base/assert.ts';
 import { FatalError } from '../../base/errors.ts';
 import { hostOf } from '../../config/broker-settings.ts';
 import type { TlsValues } from '../../config/common-settings.ts';
-import { fingerprintOf } from '../../io/certificate-chain.ts';
+import { chainOfPem, fingerprintOf } from '../../io/certificate-chain.ts';
 import { identityInAltNames } from '../../io/certificate-identity.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { ConnectionAcceptor } from '../../io/grpc-server.ts';
@@ -128,7 +128,7 @@ async function open(options: NodeTlsOptions): Promise<NodeTls> {
     modes: { tlsMode: tls.mode, tlsClientAuth: tls.clientAuth },
     plainTo: new Map(),
     problem: undefined,
-    revocations: openRevocations(options),
+    revocations: await openRevocations(options),
   };
   const authorities = openAuthorities(options);
   const certificate = await openCertificate(options, authorities, live).catch((error: unknown) => {
@@ -136,6 +136,7 @@ async function open(options: NodeTlsOptions): Promise<NodeTls> {
     live.revocations.close();
     throw error;
   });
+  if ((tls.crlPath ?? null) !== null) matchLists(certificate, authorities, live);
   if (tls.files !== null) speakTls(options, certificate, authorities, live);
   const clientAuthorities = tls.clientAuth === 'off' ? null : authorities;
   const acceptor = openClientAcceptor(certificate, clientAuthorities, live, logger);
@@ -287,18 +288,35 @@ function requireNodeIdentity(certificate: CertificateWatcher): void {
   );
 }
 
-function openRevocations({ tls, clock, logger }: NodeTlsOptions): Revocations {
-  return new Revocations({
+function openRevocations({ tls, clock, logger }: NodeTlsOptions): Promise<Revocations> {
+  return Revocations.open({
     crlPath: tls.crlPath ?? null,
     clock,
     onChange: (count) =>
       logger.info({ event: 'tls.revocations_changed', count }, 'Refuses revoked certificates'),
+    onUnmatched: (why) =>
+      logger.warn({ event: 'tls.crl_unmatched', why }, 'A list in tls-crl may revoke nothing'),
     onRefused: (why) =>
       logger.error(
         { event: 'tls.crl_refused', why },
         'Cannot use the changed tls-crl: the previous list stays in use',
       ),
   });
+}
+
+/** Tells the revocations whose lists to expect, now and after each change. */
+function matchLists(
+  certificate: CertificateWatcher,
+  authorities: AuthorityWatcher | null,
+  { revocations }: Live,
+): void {
+  const trust = (): void =>
+    revocations.trust([
+      ...chainOfPem(certificate.current.cert, []).path,
+      ...(authorities?.current ?? []).map((pem) => new X509Certificate(pem)),
+    ]);
+  trust();
+  for (const source of [certificate, authorities]) source?.onChange(trust);
 }
 
 function openAuthorities({ tls, clock, logger }: NodeTlsOptions): AuthorityWatcher | null {

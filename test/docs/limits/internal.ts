@@ -22,7 +22,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     'ID_TOKEN_AGE_MS_MAX PROVIDER_REQUEST_MS_MAX PROVIDER_SKEW_MS_MAX PROVIDER_TEXT_LENGTH_MAX',
   'protocol/security/oidc-settings.ts': 'OIDC_SETTING_LENGTH_MAX',
   'broker/group/admin/users/certificates.ts': 'CERTIFICATE_TEXT_LENGTH_MAX',
-  'io/node/tls/crl.ts': 'LENGTH_BYTES_MAX',
+  'io/node/tls/crl.ts': 'SIGNED_FIELDS_MAX SLICE_MS_MAX',
   'broker/common/names.ts': 'QUOTED_LENGTH_MAX',
   'broker/common/quota-meters.ts': 'QUOTA_LIMITS.repeatDebtMsMax',
   'broker/front/access/limits.ts': `ACCESS_LIMITS.brokerAddressAgeMsMax ACCESS_LIMITS.brokerLookupMsMax

@@ -69,8 +69,11 @@ const isKey = ({ label }: Block): boolean => label.endsWith('PRIVATE KEY');
 
 function blocksOf({ bytes }: PemFile): readonly Block[] {
   const text = textOf(bytes).replaceAll('\r\n', '\n').replaceAll('\r', '\n');
-  const pattern = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/g;
-  return [...text.matchAll(pattern)].map(([block, label = '']) => ({ label, text: `${block}\n` }));
+  // Cut first, or every BEGIN without an END would be followed to the end of the file.
+  return text.split(/(?=-----BEGIN )/).flatMap((part) => {
+    const [block, label] = /^-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/.exec(part) ?? [];
+    return label === undefined ? [] : { label, text: `${block}\n` };
+  });
 }
 
 /** Editors and shells of Windows write UTF-16 with a byte order mark. */
@@ -117,7 +120,7 @@ function unusable(what: string, error: unknown): CertificateProblem {
 
 function lacking({ path, bytes }: PemFile, what: string, blocks: readonly Block[]) {
   if (bytes.byteLength === 0) return new CertificateProblem(`${path} is empty`);
-  const labels = blocks.map(({ label }) => label).join(', ');
+  const labels = [...new Set(blocks.map(({ label }) => label))].join(', ');
   const found = labels === '' ? 'nothing in PEM (-----BEGIN ...)' : `only ${labels}`;
   return new CertificateProblem(`${path} has no ${what}: there is ${found}`);
 }

@@ -3,10 +3,11 @@
  * self-signed one is saved in a folder and reused at the next start.
  */
 
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { DAY_MS } from '../../../base/durations.ts';
+import { MIB } from '../../../base/sizes.ts';
 import { chainOfPem, type Expiry, expiryOf } from '../../certificate-chain.ts';
 import type { Clock, Timer } from '../../clock.ts';
 import { type CertificatePair, createSelfSigned } from '../../x509.ts';
@@ -15,6 +16,8 @@ import type { AuthoritySource, CertificateSource } from './tls-acceptor.ts';
 
 export const REREAD_PERIOD_MS = 10_000;
 export const EXPIRY_WARNING_MS = 30 * DAY_MS;
+/** All public authorities together have a quarter of this. */
+export const PEM_FILE_SIZE_BYTES_MAX = MIB;
 const SELF_MADE_VALIDITY_MS = 730 * DAY_MS;
 /** The clock of a client may be behind ours. */
 const CLOCK_SKEW_MS = DAY_MS;
@@ -201,13 +204,19 @@ export class CertificateWatcher implements CertificateSource {
 }
 
 /** @throws CertificateProblem */
-export function readPem(path: string): PemFile {
+export function readPem(path: string, sizeBytesMax = PEM_FILE_SIZE_BYTES_MAX): PemFile {
+  let why: string;
   try {
-    return { path, bytes: readFileSync(path) };
+    const stats = statSync(path);
+    // A pipe would block the process, and a device may never end.
+    if (stats.isFile() && stats.size <= sizeBytesMax) return { path, bytes: readFileSync(path) };
+    why = stats.isFile()
+      ? `it is larger than ${sizeBytesMax / MIB} MiB`
+      : 'it is not a regular file';
   } catch (error) {
-    const { message } = systemError(error);
-    throw new CertificateProblem(`${path} cannot be read: ${message}`, { cause: error });
+    why = systemError(error).message;
   }
+  throw new CertificateProblem(`${path} cannot be read: ${why}`);
 }
 
 /** null if the pair is missing or incomplete. */

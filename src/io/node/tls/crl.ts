@@ -1,84 +1,173 @@
-/** Reads certificate revocation lists (RFC 5280). Their file is trusted as `tls-ca` is, so signatures are not checked. */
+/**
+ * Reads certificate revocation lists (RFC 5280). Their file is trusted as `tls-ca` is, so signatures are not checked.
+ *
+ * Given a whole list of 100,000 entries, the library takes 15 s and 1 GiB in one call (ADR-1). So it gets the list
+ * without its entries, and then their serial numbers one by one, with pauses for the event loop.
+ */
 import type { X509Certificate } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import type { Name } from '@peculiar/x509';
+import { KIB, MIB } from '../../../base/sizes.ts';
+import { x509Libraries } from '../../x509.ts';
 import { CertificateProblem, type PemFile } from './certificate-pair.ts';
 
+/** Some 250,000 entries in PEM. */
+export const CRL_FILE_SIZE_BYTES_MAX = 16 * MIB;
+const SLICE_MS_MAX = 5;
+/** Bounds one call of the library: for a name, a signature, or the extensions of a list. */
+const BER_OPTIONS = { maxContentLength: 64 * KIB, maxNodes: 1_000, parseEmbedded: false };
+/** RFC 5280, 5.1. Of the signed fields, the entries are the third sequence, after the algorithm and the issuer. */
+const [SIGNED_FIELDS_MAX, ENTRIES_SEQUENCE_AT] = [7, 2];
+const PEM_BEGIN = '-----BEGIN X509 CRL-----';
+const [INTEGER, SEQUENCE] = [0x02, 0x30];
+
 export interface Crl {
-  /** The `serialOf` of each revoked certificate. */
-  readonly serials: ReadonlySet<string>;
+  /** By the {@link nameKey} of the issuer, since a serial number is unique only with it. */
+  readonly issuers: ReadonlyMap<string, Revoked>;
   /** When the first of the file's lists should have been replaced. */
   readonly nextUpdateMs: number;
 }
 
+interface Revoked {
+  readonly issuerName: string;
+  /** In hexadecimal, without leading zeros. */
+  readonly serials: Set<string>;
+}
+
+/** Any number of lists, all in DER or all in PEM. @throws CertificateProblem */
+export async function readCrl({ path, bytes }: PemFile): Promise<Crl> {
+  const issuers = new Map<string, Revoked>();
+  let nextUpdateMs = Number.POSITIVE_INFINITY;
+  let pausedAtMs = performance.now();
+  const isPauseDue = () => performance.now() - pausedAtMs > SLICE_MS_MAX;
+  const pause = async () => {
+    await setImmediate();
+    pausedAtMs = performance.now();
+  };
+  try {
+    for (const list of listsIn(bytes)) {
+      const { issuerName, nextUpdate, entries } = parseList(list);
+      const key = nameKey(issuerName);
+      const revoked = issuers.get(key) ?? { issuerName: `${issuerName}`, serials: new Set() };
+      issuers.set(key, revoked);
+      nextUpdateMs = Math.min(nextUpdateMs, nextUpdate?.getTime() ?? nextUpdateMs);
+      for (const entry of entries) {
+        revoked.serials.add(serialIn(entry));
+        if (isPauseDue()) await pause();
+      }
+      if (isPauseDue()) await pause();
+    }
+  } catch (error) {
+    // The library throws plain errors.
+    if (!(error instanceof Error)) throw error;
+    const message = `${path} is not a complete revocation list, in PEM or DER`;
+    throw new CertificateProblem(message, { cause: error });
+  }
+  return { issuers, nextUpdateMs };
+}
+
+/** A certificate with a listed serial number and an unreadable issuer counts as revoked. */
+export function isListed({ issuers }: Crl, certificate: X509Certificate): boolean {
+  const serial = certificate.serialNumber.toLowerCase().replace(/^(-?)0+(?=.)/, '$1');
+  for (const [issuer, { serials }] of issuers) {
+    if (serials.has(serial) && (namesOf(certificate)?.issuer ?? issuer) === issuer) return true;
+  }
+  return false;
+}
+
+/** @returns the {@link nameKey} of both; null if the library cannot read a certificate that OpenSSL has read */
+export function namesOf({ raw }: X509Certificate): { subject: string; issuer: string } | null {
+  const { x509 } = x509Libraries();
+  try {
+    const { subjectName, issuerName } = new x509.X509Certificate(new Uint8Array(raw));
+    return { subject: nameKey(subjectName), issuer: nameKey(issuerName) };
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    return null;
+  }
+}
+
+/** Equal for names that differ only in the type of their strings, in case or in spaces (RFC 5280, 7.1). */
+function nameKey(name: Name): string {
+  const folded = (text: string) => text.normalize('NFKC').toLowerCase().replace(/\s+/g, ' ').trim();
+  const partOf = ([type, values]: [string, string[]]) =>
+    values.map((value) => `${type}=${folded(value)}`);
+  return JSON.stringify(name.toJSON().map((part) => Object.entries(part).flatMap(partOf).sort()));
+}
+
+function* listsIn(bytes: Buffer): Generator<Element> {
+  for (const der of pemBlocksIn(bytes) ?? [bytes]) {
+    if (der.length === 0) throw new Error('It is empty');
+    yield* elementsOf(der);
+  }
+}
+
+/** @returns null if there is none. Decoding a large binary file as text would hold up the event loop. */
+function pemBlocksIn(bytes: Buffer): Generator<Buffer> | null {
+  // From the first letter on, UTF-16 reads the same in both byte orders.
+  for (const encoding of ['latin1', 'utf16le'] as const) {
+    const at = bytes.indexOf(Buffer.from(PEM_BEGIN, encoding));
+    if (at !== -1) return blocksOf(bytes.toString(encoding, at));
+  }
+  return null;
+}
+
+/** A block without its end counts too, so that a file that is half written is refused. */
+function* blocksOf(text: string): Generator<Buffer> {
+  for (const [, base64 = ''] of text.matchAll(new RegExp(`${PEM_BEGIN}([^-]*)`, 'g'))) {
+    yield Buffer.from(base64, 'base64');
+  }
+}
+
+function parseList(list: Element) {
+  const { asn, AsnParser, Sequence, x509 } = x509Libraries();
+  const [signed, algorithm, signature] = childrenOf(list);
+  const fields: Element[] = [];
+  for (const field of childrenOf(signed)) {
+    if (fields.push(field) > SIGNED_FIELDS_MAX) throw new Error('It has too many fields');
+  }
+  const entries = fields.filter(({ der }) => der[0] === SEQUENCE)[ENTRIES_SEQUENCE_AT];
+  const head = new Sequence({ value: fields.filter((each) => each !== entries).map(decoded) });
+  const rest = new Sequence({ value: [head, decoded(algorithm), decoded(signature)] });
+  const { issuerName, nextUpdate } = new x509.X509Crl(AsnParser.fromASN(rest, asn.CertificateList));
+  return { issuerName, nextUpdate, entries: entries === undefined ? [] : childrenOf(entries) };
+}
+
+/** Some authorities write a serial number as a negative integer, which OpenSSL then reports so. */
+function serialIn(entry: Element): string {
+  const [serial] = childrenOf(entry);
+  if (serial?.der[0] !== INTEGER || serial.der.length > KIB) throw new Error('No serial number');
+  const { contents } = serial;
+  return BigInt.asIntN(8 * contents.length, BigInt(`0x${contents.toString('hex')}`)).toString(16);
+}
+
 interface Element {
-  readonly tag: number;
+  readonly der: Buffer;
   readonly contents: Buffer;
 }
 
-const TAG = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x30 } as const;
-const LONG_LENGTH = 0x80;
-const LENGTH_BYTES_MAX = 4;
+function decoded(element: Element | undefined) {
+  const { result } = x509Libraries().fromBER(element?.der ?? Buffer.alloc(0), BER_OPTIONS);
+  if (result.error !== '') throw new Error(result.error);
+  return result;
+}
 
-/** One list in DER, or several in PEM. @throws CertificateProblem */
-export function readCrl({ path, bytes }: PemFile): Crl {
-  const data = Buffer.from(bytes);
-  const [, ...blocks] = data
-    .toString('latin1')
-    .replaceAll('\0', '')
-    .split('-----BEGIN X509 CRL-----');
-  const lists = blocks.map((block) => Buffer.from(block.split('-----')[0] ?? '', 'base64'));
-  const serials = new Set<string>();
-  let nextUpdateMs = Number.POSITIVE_INFINITY;
-  for (const list of lists.length === 0 ? [data] : lists) {
-    const fields = signedFieldsOf(list).filter(({ tag }) => tag !== TAG.integer);
-    const [, issuer, thisUpdate, ...optional] = fields;
-    if (issuer === undefined || !isTime(thisUpdate))
-      throw new CertificateProblem(`${path} is not a complete revocation list, in PEM or DER`);
-    nextUpdateMs = Math.min(nextUpdateMs, ...optional.filter(isTime).map(timeMsOf));
-    for (const entry of elementsOf(optional.find(({ tag }) => tag === TAG.sequence)?.contents)) {
-      serials.add(keyOf(issuer, elementsOf(entry.contents)[0]));
-    }
+function childrenOf(element: Element | undefined): Generator<Element> {
+  if (element?.der[0] !== SEQUENCE) throw new Error('A sequence is missing');
+  return elementsOf(element.contents);
+}
+
+/** The library reads the head of each element, and leaves its contents alone. */
+function* elementsOf(bytes: Buffer): Generator<Element> {
+  const { BaseBlock } = x509Libraries();
+  for (let rest = bytes; rest.length > 0; ) {
+    const { idBlock, lenBlock } = new BaseBlock();
+    // No tag of a list has more than one byte.
+    const isTagged = idBlock.fromBER(rest, 0, 1) === 1;
+    const start = isTagged ? lenBlock.fromBER(rest, 1, rest.length - 1) : -1;
+    const end = start + lenBlock.length;
+    if (start < 0 || end > rest.length) throw new Error('An element is incomplete');
+    yield { der: rest.subarray(0, end), contents: rest.subarray(start, end) };
+    rest = rest.subarray(end);
   }
-  return { serials, nextUpdateMs };
-}
-
-/** A serial number is unique only with its issuer. */
-export function serialOf({ raw }: X509Certificate): string {
-  const fields = signedFieldsOf(raw);
-  const [serial, , issuer] = fields.slice(fields.findIndex(({ tag }) => tag === TAG.integer));
-  return keyOf(issuer, serial);
-}
-
-function keyOf(issuer: Element | undefined, serial: Element | undefined): string {
-  return `${issuer?.contents.toString('base64')} ${serial?.contents.toString('hex')}`;
-}
-
-/** Certificates and lists are both a sequence that begins with the sequence of their signed fields. */
-function signedFieldsOf(der: Buffer): readonly Element[] {
-  return elementsOf(elementsOf(elementsOf(der)[0]?.contents)[0]?.contents);
-}
-
-/** Ends before the first element that is incomplete. */
-function elementsOf(bytes: Buffer = Buffer.alloc(0)): readonly Element[] {
-  const elements: Element[] = [];
-  for (let at = 0; at + 2 <= bytes.length; ) {
-    const first = bytes.readUInt8(at + 1);
-    const lengthBytes = first > LONG_LENGTH ? first - LONG_LENGTH : 0;
-    const start = at + 2 + lengthBytes;
-    if (lengthBytes > LENGTH_BYTES_MAX || start > bytes.length) break;
-    const end = start + (lengthBytes === 0 ? first : bytes.readUIntBE(at + 2, lengthBytes));
-    if (end > bytes.length) break;
-    elements.push({ tag: bytes.readUInt8(at), contents: bytes.subarray(start, end) });
-    at = end;
-  }
-  return elements;
-}
-
-function isTime(element: Element | undefined): boolean {
-  return element?.tag === TAG.utcTime || element?.tag === TAG.generalizedTime;
-}
-
-/** `YYMMDDhhmmssZ` until 2049, and with the century from then on. */
-function timeMsOf({ tag, contents }: Element): number {
-  const text = `${tag === TAG.utcTime ? '20' : ''}${contents.toString('latin1')}`;
-  return Date.parse(text.replace(/^(.{4})(..)(..)(..)(..)(..)/, '$1-$2-$3T$4:$5:$6'));
 }
