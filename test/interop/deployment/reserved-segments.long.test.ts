@@ -1,6 +1,6 @@
 /** The built broker, a bundle, reserves its segments (ADR-19). */
 import { doesNotMatch } from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { ClassicSender } from '../../../bench/classic-sender.ts';
 import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
@@ -14,12 +14,16 @@ test('a busy broker reserves its segments and goes on storing', { skip }, async 
   const sender = await ClassicSender.open([cluster.node(leader).remoting], 'busy', 1024);
   t.after(() => sender.close());
   await sender.untilStored();
-  const maps = () => readFileSync(`/proc/${cluster.pidOf(leader)}/maps`, 'latin1');
+  const segmentCount = () =>
+    readdirSync(cluster.node(leader).directory, { encoding: 'utf8', recursive: true }).filter(
+      (name) => name.endsWith('.seg'),
+    ).length;
+  const before = segmentCount();
   await waitFor(
-    'the package',
+    'two more segments',
     async () => {
       await sender.run(256, 0.5);
-      return maps().includes('koffi.node') || null;
+      return segmentCount() >= before + 2 || null;
     },
     120_000,
   );
