@@ -87,7 +87,7 @@ const unusable: readonly (readonly [string, PemFile, PemFile, RegExp])[] = [
     'in DER',
     cert(new X509Certificate(own.cert).raw),
     key(own.key),
-    /no certificate: .*nothing in PEM/,
+    /server\.crt is not text: .* It must be PEM/,
   ],
   ['without a key', cert(own.cert), key(own.cert), /server\.key has no private key: .*only CERT/],
   ['that are half written', cert(own.cert.slice(0, 300)), key(own.key), /no certificate/],

@@ -5,6 +5,8 @@
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
+import { MIB } from '../../../base/sizes.ts';
+import { decodeText, TextFileError } from '../../../base/text-file.ts';
 import { chainOf } from '../../certificate-chain.ts';
 import type { CertificatePair } from '../../x509.ts';
 
@@ -18,6 +20,8 @@ export interface PemFile {
   readonly bytes: Buffer;
 }
 
+/** All public authorities together have a quarter of this. */
+export const PEM_FILE_SIZE_BYTES_MAX = MIB;
 const CERTIFICATE = 'CERTIFICATE';
 
 /** @throws CertificateProblem */
@@ -67,8 +71,8 @@ const isCertificate = ({ label }: Block): boolean =>
   label === CERTIFICATE || label === `X509 ${CERTIFICATE}` || label === `TRUSTED ${CERTIFICATE}`;
 const isKey = ({ label }: Block): boolean => label.endsWith('PRIVATE KEY');
 
-function blocksOf({ bytes }: PemFile): readonly Block[] {
-  const text = textOf(bytes).replaceAll('\r\n', '\n').replaceAll('\r', '\n');
+function blocksOf(file: PemFile): readonly Block[] {
+  const text = textOf(file).replaceAll('\r\n', '\n').replaceAll('\r', '\n');
   // Cut first, or every BEGIN without an END would be followed to the end of the file.
   return text.split(/(?=-----BEGIN )/).flatMap((part) => {
     const [block, label] = /^-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/.exec(part) ?? [];
@@ -76,10 +80,13 @@ function blocksOf({ bytes }: PemFile): readonly Block[] {
   });
 }
 
-/** Editors and shells of Windows write UTF-16 with a byte order mark. */
-function textOf(bytes: Buffer): string {
-  const isWide = bytes[0] === 0xff && bytes[1] === 0xfe;
-  return bytes.toString(isWide ? 'utf16le' : 'utf8');
+function textOf({ path, bytes }: PemFile): string {
+  try {
+    return decodeText(bytes, PEM_FILE_SIZE_BYTES_MAX);
+  } catch (error) {
+    if (!(error instanceof TextFileError)) throw error;
+    throw new CertificateProblem(`${path} ${error.message}. It must be PEM (-----BEGIN ...)`);
+  }
 }
 
 function certificateOf({ path }: PemFile, { text }: Block): X509Certificate {

@@ -43,6 +43,13 @@ function aPair(clock: ManualClock, days = 365): CertificatePair {
   return createSelfSigned({ hosts: ['a'], validFromMs: nowMs, validToMs: nowMs + days * DAY_MS });
 }
 
+test('a file far larger than any certificate is refused by its size', (t) => {
+  const { directory, clock, open } = aWorld(t);
+  const origin = filesIn(directory, aPair(clock));
+  writeFileSync(origin.certPath, Buffer.alloc(2 ** 21, '-----BEGIN CERTIFICATE-----'));
+  throws(() => open(origin), /server.crt cannot be read: it is larger than 1 MiB$/);
+});
+
 test('changed files count without a restart; half of a change does not', (t) => {
   const { directory, clock, events, open, kinds } = aWorld(t);
   const [first, second] = [aPair(clock), aPair(clock)];

@@ -11,13 +11,16 @@ import { MIB } from '../../../base/sizes.ts';
 import { chainOfPem, type Expiry, expiryOf } from '../../certificate-chain.ts';
 import type { Clock, Timer } from '../../clock.ts';
 import { type CertificatePair, createSelfSigned } from '../../x509.ts';
-import { CertificateProblem, type PemFile, readCertificatePair } from './certificate-pair.ts';
+import {
+  CertificateProblem,
+  PEM_FILE_SIZE_BYTES_MAX,
+  type PemFile,
+  readCertificatePair,
+} from './certificate-pair.ts';
 import type { AuthoritySource, CertificateSource } from './tls-acceptor.ts';
 
 export const REREAD_PERIOD_MS = 10_000;
 export const EXPIRY_WARNING_MS = 30 * DAY_MS;
-/** All public authorities together have a quarter of this. */
-export const PEM_FILE_SIZE_BYTES_MAX = MIB;
 const SELF_MADE_VALIDITY_MS = 730 * DAY_MS;
 /** The clock of a client may be behind ours. */
 const CLOCK_SKEW_MS = DAY_MS;
