@@ -190,10 +190,12 @@ export class AdminClient {
     } catch (error) {
       if (!(error instanceof BrokerCallFailure)) throw error;
       signal.throwIfAborted();
-      const isOld = error.reason === 'unsupported';
+      const isUnknown = error.reason === 'unsupported';
       const { message, reason } =
-        isOld && !error.isWrongPort ? worded('noAdministration') : shortFailure(error);
-      return troubled(isOld ? 'unsupported' : 'timeout', message, { cause: error, reason });
+        isUnknown && !error.isWrongPort
+          ? worded('nodeTooOld', { address: node.raft })
+          : shortFailure(error);
+      return troubled(isUnknown ? 'unsupported' : 'timeout', message, { cause: error, reason });
     }
   }
 }

@@ -70,9 +70,6 @@ const REASONS: Partial<Record<status, BackupNodeFailure['reason']>> = {
 
 function fail(error: unknown): never {
   if (!(error instanceof RpcError)) throw error;
-  const why =
-    error.code === status.UNIMPLEMENTED
-      ? 'it is starting, or its version does not support backups'
-      : error.message;
+  const why = error.code === status.UNIMPLEMENTED ? 'it is starting' : error.message;
   throw new BackupNodeFailure(REASONS[error.code] ?? 'lost', why, { cause: error });
 }

@@ -61,7 +61,6 @@ async function groupStatus(
   signal?: AbortSignal,
 ): Promise<GroupStatus> {
   const refusals: BrokerError[] = [];
-  // A node of 0.3.0 that is catching up refuses users that it does not have yet.
   const statusOf = (node: KnownNode) =>
     memberStatus(client, node, signal).catch((error: unknown): MemberStatus => {
       if (!(error instanceof BrokerError) || error.code !== 'unauthenticated') throw error;

@@ -1,6 +1,6 @@
 /** The account and the losses of every topic on one business day. */
 import { BrokerError } from '../protocol/broker-api.ts';
-import { ACCOUNT_LIMITS, dayOf } from '../protocol/requests/account.ts';
+import { ACCOUNT_LIMITS } from '../protocol/requests/account.ts';
 import {
   type AccountSource,
   type ClusterAccount,
@@ -20,18 +20,15 @@ export interface TopicDay {
   readonly losses: ClusterLosses;
 }
 
-/** The business day according to the first broker group that answers. Before feature level 4, days are in UTC. */
-export async function todayOf(source: AccountSource, nowMs: number): Promise<number> {
-  for (const [at, brokerGroup] of source.brokerGroups.entries()) {
-    try {
-      return (await source.ask(brokerGroup, { kind: 'accountDay', lossDay: null, afterTopic: '' }))
-        .today;
-    } catch (error) {
-      if (error instanceof BrokerError && error.code === 'unsupported') break;
-      if (!(error instanceof BrokerError) || at === source.brokerGroups.length - 1) throw error;
-    }
+/** The business day according to the first broker group that answers. */
+export async function todayOf({ ask, brokerGroups }: AccountSource): Promise<number> {
+  const [first = '', ...others] = brokerGroups;
+  try {
+    return (await ask(first, { kind: 'accountDay', lossDay: null, afterTopic: '' })).today;
+  } catch (error) {
+    if (!(error instanceof BrokerError) || others.length === 0) throw error;
+    return todayOf({ ask, brokerGroups: others });
   }
-  return dayOf(nowMs);
 }
 
 /** Yields the topics sorted by name. Every broker group must answer. */

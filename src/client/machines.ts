@@ -101,7 +101,6 @@ function nodesOf(status: GroupStatus, members: MembersReport | null) {
   });
 }
 
-/** A node of an older version does not name its device, and counts as having its own. */
 function disksOf(all: ReturnType<typeof nodesOf>): readonly MachineDisk[] {
   const disks = new Map<string, MachineDisk>();
   for (const { node, report } of all) {

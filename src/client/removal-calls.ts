@@ -4,7 +4,7 @@ import type { WithIds } from '../protocol/requests/item-ids.ts';
 import type { Located } from './every-group.ts';
 import type { MqClient } from './mq-client.ts';
 import type { CallOptions } from './routing-client.ts';
-import { aboutTopics, type Deletion, existedIn, idsFrom, withIds } from './with-ids.ts';
+import { aboutTopics, type Deletion, existedIn, withIds } from './with-ids.ts';
 
 /** @returns a function that deletes what has the name now, and throws BrokerError if that was created again */
 export async function prepareDeletion(
@@ -16,8 +16,13 @@ export async function prepareDeletion(
   return async () => existedIn(await client.askCatalogue(request, options), request);
 }
 
-export function topicIds(client: MqClient, topic: string, options: CallOptions): Promise<WithIds> {
-  return idsFrom((question) => client.askCatalogue(question, options), aboutTopics([topic]));
+export async function topicIds(
+  client: MqClient,
+  topic: string,
+  options: CallOptions,
+): Promise<WithIds> {
+  const { ids } = await client.askCatalogue(aboutTopics([topic]), options);
+  return { ids };
 }
 
 /** A dry run, with the ids for the reset itself. */

@@ -20,7 +20,6 @@ export async function* topicPages(
   for (let next: string | undefined = ''; next !== undefined; ) {
     const page: { after: string; queueCountMax: number } = { after: next, queueCountMax };
     const { topics, until } = await client.askCatalogue({ kind: 'topicList', page }, how);
-    // A broker group of an older version lists all its topics for every page.
     yield topics
       .filter(({ topic }) => topic > page.after && topic <= (until ?? topic))
       .sort((a, b) => (a.topic < b.topic ? -1 : 1));

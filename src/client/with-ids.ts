@@ -4,7 +4,7 @@ import { BrokerError, type BrokerRequest } from '../protocol/broker-api.ts';
 import { brokerError } from '../protocol/failures/errors.ts';
 import { hasReason } from '../protocol/failures/reasons.ts';
 import type { Deleted } from '../protocol/requests/item-changes.ts';
-import type { IdentifyRequest, ItemId, WithIds } from '../protocol/requests/item-ids.ts';
+import type { IdentifyRequest, ItemId } from '../protocol/requests/item-ids.ts';
 import { RESERVED_PREFIXES } from '../protocol/reserved-topics.ts';
 
 export type Identify = (question: IdentifyRequest) => Promise<{ readonly ids: readonly ItemId[] }>;
@@ -37,19 +37,9 @@ export function idQuestionOf(request: BrokerRequest): IdentifyRequest | null {
   }
 }
 
-/** @returns no ids if a broker is too old to know them */
-export async function idsFrom(identify: Identify, question: IdentifyRequest): Promise<WithIds> {
-  try {
-    return { ids: (await identify(question)).ids };
-  } catch (error) {
-    if (error instanceof BrokerError && error.code === 'unsupported') return {};
-    throw error;
-  }
-}
-
 export async function withIds<R extends BrokerRequest>(request: R, identify: Identify): Promise<R> {
   const question = idQuestionOf(request);
-  return question === null ? request : { ...request, ...(await idsFrom(identify, question)) };
+  return question === null ? request : { ...request, ids: (await identify(question)).ids };
 }
 
 /** @returns whether the topic or consumer group existed @throws BrokerError if the deletion found only a later one */

@@ -16,6 +16,7 @@ function registration(nodeId: string, term: number, more: Partial<Registration> 
     storeUuid: `uuid-${nodeId}`,
     term: Term(term),
     claimsLeadership: false,
+    standing: 'new' as const,
     topicsVersion: 1,
     sequence: ++sequence,
     addresses: { grpc: `${nodeId}:8081`, raft: `${nodeId}:10912`, http: `${nodeId}:9910` },

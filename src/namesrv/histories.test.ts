@@ -1,4 +1,4 @@
-import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { ManualClock } from '../../test/memory/manual-clock.ts';
 import { NodeId, Term } from '../base/units.ts';
@@ -19,6 +19,7 @@ function aNode(cluster: string, nodeId: string, uuidVersion: number): Registrati
     storeUuid: `00000000-0000-${uuidVersion}000-8000-${nodeId}`,
     addresses: { raft: `${nodeId}:10912`, grpc: `${nodeId}:8081`, http: '' },
     claimsLeadership: true,
+    standing: 'new',
     topics: ['orders'],
     topicsVersion: 12,
   };
@@ -41,9 +42,8 @@ async function aNameServer(t: TestContext, serveOnly = new Map<string, string>()
   return {
     clock,
     events,
-    /** @param standing left out: as a broker of 0.1.0 or 0.2.0 */
-    register: (node: Registration, standing?: Standing) =>
-      client.register({ ...node, sequence: ++sequence, ...(standing && { standing }) }, TIMEOUT_MS),
+    register: (node: Registration, standing: Standing) =>
+      client.register({ ...node, sequence: ++sequence, standing }, TIMEOUT_MS),
     leave: (node: Registration) => client.unregister({ ...node, sequence: ++sequence }, TIMEOUT_MS),
     served: async () => (await client.groups(TIMEOUT_MS)).map(({ cluster }) => cluster),
   };
@@ -62,13 +62,13 @@ test('a second history is refused, logged once, and told to both groups until it
   deepEqual(await register({ ...COPY, group: 'broker-b' }, 'new'), { kind: 'recorded' });
 });
 
-test('an old broker is refused with an error, and does not inherit the name while the live group restarts', async (t) => {
+test('a refused history does not inherit the name while the live group restarts', async (t) => {
   const { leave, register, served } = await aNameServer(t);
-  await register(LIVE);
-  await rejects(register(COPY), /serves broker-a of live\. .* --serve-only broker-a=copy$/);
+  await register(LIVE, 'new');
+  await register(COPY, 'new');
   await leave(LIVE);
-  await rejects(register(COPY), /it was refused before/);
-  await register(LIVE);
+  deepEqual(await register(COPY, 'new'), { kind: 'historyRefused', served: null });
+  await register(LIVE, 'new');
   deepEqual(await served(), ['live']);
 });
 
@@ -79,7 +79,7 @@ test('a restarted name server never serves a history that it had refused', async
 });
 
 test('a restarted name server ends with the same history, whichever registers first', async (t) => {
-  type Told = readonly [Registration, Standing | undefined];
+  type Told = readonly [Registration, Standing];
   const cases: readonly (readonly [winner: Told, loser: Told])[] = [
     [
       [LIVE, 'served'],
@@ -87,10 +87,6 @@ test('a restarted name server ends with the same history, whichever registers fi
     ],
     [
       [LIVE, 'new'],
-      [COPY, 'new'],
-    ],
-    [
-      [LIVE, undefined],
       [COPY, 'new'],
     ],
     [

@@ -11,7 +11,7 @@ export const SCAN_INTERVAL_MS = 5_000;
 /** After a start, every running broker has registered within this time: two intervals and a margin. */
 export const SETTLING_MS = 70_000;
 
-/** A broker registers within 2 s of a start. One of 0.3.0 or older notices the start only at its next interval. */
+/** A broker registers within 2 s of a start. One that misses the start registers at its next interval. */
 export const REGISTERED_WITHIN_MS = 33_000;
 /** For this long after its start, a name server that is not ready lets classic requests wait for the brokers. */
 export const WARM_UP_MS = 5_000;

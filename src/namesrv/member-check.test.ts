@@ -29,6 +29,7 @@ const N1: Registration = {
   term: Term(1),
   sequence: 1,
   claimsLeadership: true,
+  standing: 'new',
   topics: [],
   topicsVersion: 0,
   addresses: { grpc: 'n1:1', raft: 'n1:2', http: 'n1:3' },

@@ -32,6 +32,7 @@ const registration: Registration = {
   storeUuid: 'uuid-n1',
   term: Term(7),
   claimsLeadership: true,
+  standing: 'new',
   addresses: { raft: '127.0.0.1:10912', grpc: '127.0.0.1:8081', http: '127.0.0.1:9910' },
   topics: ['orders'],
   topicsVersion: 12,

@@ -14,7 +14,6 @@ import { createSortingAcceptor } from '../io/sorting-acceptor.ts';
 import {
   type ClaimRefusal,
   type GroupRoute,
-  historyRefusalText,
   NAME_SERVER_METHODS,
   type NodeName,
   type RegisterOutcome,
@@ -238,9 +237,6 @@ class NameServerService {
     { served, isNews }: Extract<HistoryVerdict, { kind: 'refused' }>,
   ): RegisterOutcome {
     if (isNews) this.#onEvent({ kind: 'historyRefused', node: nameOf(registration), served });
-    // An older broker would take the reply for consent.
-    if (registration.standing === undefined)
-      throw new RpcError(status.FAILED_PRECONDITION, historyRefusalText(registration, served));
     const isReplaced = this.#histories.isReplaced(registration);
     return { kind: 'historyRefused', served, ...(isReplaced && { isReplaced }) };
   }

@@ -22,7 +22,13 @@ test('clients learn of a group without nodes, and leave out a retired one unless
   for (const group of ['a', 'retired']) {
     const node = { cluster: 'shop', group, nodeId: NodeId('n1'), storeUuid: group, term: Term(1) };
     const addresses = { raft: `${group}:10912`, grpc: '', http: '' };
-    const said = { claimsLeadership: true, topics: [], topicsVersion: 1, sequence: 1 };
+    const said = {
+      claimsLeadership: true,
+      standing: 'new' as const,
+      topics: [],
+      topicsVersion: 1,
+      sequence: 1,
+    };
     const roster = { groups: group === 'a' ? groups : [], replaced: [] };
     await client.register({ ...node, ...said, addresses, roster }, 5_000);
   }

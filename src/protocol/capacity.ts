@@ -6,7 +6,7 @@ export type Capacities = Readonly<Record<CapacitySetting, number>>;
 
 /**
  * Auto-creation by mistyped names must not fill the tables of every replica. With the reserve for dead-letter topics, the
- * default is the 30,000 topics that name servers up to 0.2.0 accept. Both lists still fit in one frame for mqadmin.
+ * default is 30,000 topics. Both lists still fit in one frame for mqadmin.
  */
 export const DEFAULT_CAPACITIES: Capacities = {
   'topics-max': 25_000,

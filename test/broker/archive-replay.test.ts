@@ -69,25 +69,20 @@ test('a read-only topic takes no message of another topic', async (t) => {
   match(terminal.stderr.text, /"again" does not accept messages/);
 });
 
-const REFUSALS = {
-  'an older broker': failed('unsupported', 'The node is too old.'),
-  'a user who is no operator': {
+test("the messages of a user who is no operator are sent as a producer's", async (t) => {
+  const refusal = {
     ...failed('forbidden', 'A super user is needed.'),
     reason: { code: 'superUserNeeded', values: { user: 'ann' } },
-  },
-};
-for (const [who, refusal] of Object.entries(REFUSALS)) {
-  test(`with ${who}, the messages are sent as a producer's`, async (t) => {
-    const { b, groups, replay, terminal } = await archived(t);
-    await groups.createSpread(1, INTO);
-    const { answer } = terminal.cluster;
-    terminal.cluster.answer = (request, address) =>
-      request.kind === 'putBack' ? refusal : answer(request, address);
-    equal(await replay(), 0);
-    match(terminal.stderr.text, /sending as a producer/);
-    equal(b.replica.state.queueRange(INTO, 0).next, 3);
-  });
-}
+  };
+  const { b, groups, replay, terminal } = await archived(t);
+  await groups.createSpread(1, INTO);
+  const { answer } = terminal.cluster;
+  terminal.cluster.answer = (request, address) =>
+    request.kind === 'putBack' ? refusal : answer(request, address);
+  equal(await replay(), 0);
+  match(terminal.stderr.text, /sending as a producer/);
+  equal(b.replica.state.queueRange(INTO, 0).next, 3);
+});
 
 test('a request is stored once, however often it comes, and only into the topic that it names', async (t) => {
   const { groups, a } = await openGroups(t);

@@ -45,10 +45,7 @@ export class RequestDrawer {
       handles: () => [handle()],
       messages: () => [message()],
       copy: message,
-      // Each of `sendEach` and `sendDrafts` reads only its own fields.
-      sends: () => [
-        { messages: [message()], count: 1, isClassic: false, isOrdered: false, firstChecks: [] },
-      ],
+      sends: () => [{ count: 1, isClassic: false, isOrdered: false, firstChecks: [] }],
       drafts: () =>
         this.#one([this.#draft(), draftsOf({ messages: [message()] })?.drafts ?? this.#draft()]),
       filter: () => ({ tags: [] }),

@@ -219,13 +219,12 @@ test('a broken connection or a contradiction is tried again after a moment', asy
   deepEqual(await calling, SENT.response);
 });
 
-test('a filter in SQL that the leader is too old for is refused, and names the node to upgrade', async () => {
+test('a request that the leader does not know is refused, and names the node to upgrade', async () => {
   const { replica, call, transport, clock } = await openNode();
   replica.setLeader(n2);
-  const calling = rejects(call(receiveRequest({ filter: { sql: 'a > 5' } })), {
+  const calling = rejects(call(receiveRequest({})), {
     code: 'unsupported',
-    message:
-      'Node "n2" leads, and its version of mq-raft does not know SQL filters. Upgrade that node.',
+    reason: { code: 'leaderTooOld', values: { leader: 'n2', request: 'receive' } },
   });
   await clock.advanceSettling(0);
   transport.calls[0]?.fail('unsupported');

@@ -12,13 +12,13 @@ import { WatchedGateway } from '../grpc/watched-gateway.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 
 /** The leader has answered a poll of c1 with `a`, its last attempt. That client lives throughout. */
-async function answered(relay = '') {
+async function answered() {
   const gateway = await WatchedGateway.open();
   const { clock, receive, send, serve } = gateway.fixture;
   await gateway.addTopic(TOPIC, 1);
   await serve({ kind: 'groupPut', group: GROUP, maxAttempts: 1 }, 'groupPut');
   await send({ messageId: 'a' });
-  const messages = await receive({ autoRenew: true, relay });
+  const messages = await receive({ autoRenew: true });
   const [closing, connection, stream] = [
     new Closing(),
     new AbortController(),
@@ -58,7 +58,7 @@ test('an answer that reaches no node comes again after a minute, and has used no
 });
 
 test('so does an answer for a follower that loses its network, is drained, and returns', async () => {
-  const { gateway, pass } = await answered('boot-n2');
+  const { gateway, pass } = await answered();
   const { replica } = gateway.fixture;
   const nodeId = NodeId('n2');
   // It is a member, and not connected.

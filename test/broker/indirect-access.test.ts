@@ -236,7 +236,7 @@ test('the property finds the side doors of a gate that judges only the names in 
 
 test('the property finds each request about messages that is not judged at all', async () => {
   const kinds =
-    `send sendEach sendDrafts recall transactionEnd transactionList receive pull ack changeInvisible
+    `send sendDrafts recall transactionEnd transactionList receive pull ack changeInvisible
     deadLetter deadLetterList deadLetterReplay findByKey findByPlace messageFind messageBrowse offsetPut`.split(
       /\s+/,
     );

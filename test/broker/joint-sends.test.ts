@@ -1,4 +1,5 @@
 /** Sends that come together go on as one call, and each has the outcome that it would have alone. */
+
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -12,9 +13,11 @@ import type {
   SendRequest,
 } from '../../src/broker/common/broker-api.ts';
 import { ask, BrokerError } from '../../src/broker/common/broker-api.ts';
+import { draftsOf } from '../../src/broker/common/drafts.ts';
 import { BrokerCallFailure } from '../../src/client/broker-call-client.ts';
 import { type Fixture, openBroker, outgoing } from './broker-fixture.ts';
 import { loneGateway } from './lone-gateway.ts';
+import { sendTogether } from './send-together.ts';
 
 const CONTEXT = { deadlineAtMonotonicMs: 2_000, signal: new AbortController().signal };
 
@@ -32,7 +35,9 @@ const aSend: fc.Arbitrary<Send> = fc
     const message = outgoing({ topic, messageId, body: Buffer.from(body), ...more });
     const messages = isTwice ? [message, message] : [message];
     return queueId === undefined ? { messages, clientId } : { messages, clientId, queueId };
-  });
+  })
+  // Any other send goes to the leader alone.
+  .filter((send) => draftsOf(send) !== null);
 
 /** What does not depend on who came first within the same turn. */
 function seen(outcomes: readonly SendOutcome[]) {
@@ -57,7 +62,7 @@ test('each has the outcome that it would have alone, and the log holds as much',
       async (rounds) => {
         const [together, alone] = [await openBroker(), await openBroker()];
         for (const sends of rounds) {
-          const { outcomes } = await together.serve({ kind: 'sendEach', sends }, 'sentEach');
+          const outcomes = await sendTogether(together.serve, sends);
           const expected: SendOutcome[] = [];
           for (const send of sends) {
             expected.push(await outcomeOf(alone.serve({ kind: 'send', ...send }, 'sent')));
@@ -89,11 +94,8 @@ interface Relay extends Fixture {
 }
 
 /** A node that does not lead. @param answer of the leader */
-async function openRelay(
-  answer: (call: BrokerCall) => Promise<BrokerReply>,
-  featureLevel = 3,
-): Promise<Relay> {
-  const fixture = await openBroker({ featureLevel });
+async function openRelay(answer: (call: BrokerCall) => Promise<BrokerReply>): Promise<Relay> {
+  const fixture = await openBroker();
   // Calls overlap only for a topic that the node knows.
   await fixture.send({ messageId: 'creates the topic' });
   const calls: BrokerCall[] = [];
@@ -155,29 +157,6 @@ test('calls that are tried again after a lost connection reach the leader in the
   const offsets = (await Promise.all(sending)).map(({ receipts }) => receipts[0]?.queueOffset);
   deepEqual(offsets, [0, 1, 2]);
 });
-
-for (const [featureLevel, kinds] of [
-  [1, ['send', 'send']],
-  [2, ['sendEach', 'send', 'send']],
-  [3, ['sendDrafts', 'sendEach', 'send', 'send']],
-] as const) {
-  test(`at feature level ${featureLevel}, a leader that knows only \`send\` gets each send alone`, async () => {
-    const leader = await openBroker();
-    const { gateway, calls } = await openRelay(async ({ request }) => {
-      if (request.kind !== 'send') throw new BrokerCallFailure('unsupported', 'unknown call');
-      return { kind: 'answer', response: await leader.serve(request, 'sent') };
-    }, featureLevel);
-    const answers = await Promise.all(['m1', 'm2'].map((id) => ask(gateway, send(id), CONTEXT)));
-    deepEqual(
-      answers.map(({ receipts }) => receipts[0]?.messageId),
-      ['m1', 'm2'],
-    );
-    deepEqual(
-      calls.map(({ request }) => request.kind),
-      kinds,
-    );
-  });
-}
 
 for (const openEntries of ['survive', 'vanish'] as const) {
   test(`sends that go together are stored once when the leader loses its office and their entries ${openEntries}`, async () => {

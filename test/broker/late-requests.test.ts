@@ -170,18 +170,6 @@ for (const isUnlisted of [false, true]) {
   }
 }
 
-test('a leader that is too old for ids gets the request without them', async (t) => {
-  const { ask, groups } = await open(t, { isAlone: true });
-  const [a] = groups.all;
-  const serve = a!.broker.serve.bind(a!.broker);
-  t.mock.method(a!.broker, 'serve', (...[request, call]: Parameters<typeof serve>) =>
-    request.kind === 'identify'
-      ? Promise.reject(new BrokerError('unsupported', 'Too old.'))
-      : serve(request, call),
-  );
-  equal((await ask(a!, DELETE_TOPIC)).existed, true);
-});
-
 test('a broker group deletes its topic although the catalogue has the next one already', async (t) => {
   const { ask, askAll, groups } = await open(t, { isUnlisted: true });
   const [a, b] = [groups.named('broker-a'), groups.named('broker-b')];

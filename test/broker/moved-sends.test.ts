@@ -133,19 +133,6 @@ test('a retry gets its first receipt from an earlier owner, also two moves later
   equal((await wholeQueue(groups)).length, 4);
 });
 
-test('a retry is recognised if either broker group runs 0.3.0, which sends and reads only hashes', async (t) => {
-  const { groups, a, b } = await openGroups(t);
-  await groups.createFixed([a]);
-  await a.produce({ messageId: 'm' });
-  await groups.move(0, b);
-  const question = { kind: 'idsKnown', topic: TOPIC, topicId: '', queueIds: [0] } as const;
-  deepEqual((await a.serve({ ...question, idHashes: [7, 8] }, 'idsKnown')).known, [0, 1]);
-  groups.intercept = async ({ request }, pass) =>
-    request.kind === 'idsKnown' ? ({ kind: 'idsKnown', known: [], earlier: [] } as never) : pass();
-  equal(placeOf(await b.produce({ messageId: 'm' })), '0:0 again');
-  equal(placeOf(await b.produce({ messageId: 'n' })), '0:1');
-});
-
 test('a silent earlier owner makes the outcome unknown, for one window and for moved queues only', async (t) => {
   const { groups, clock, a, b } = await openGroups(t);
   await groups.createFixed([a, b]);

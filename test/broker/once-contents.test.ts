@@ -105,7 +105,7 @@ test("the owner compares an earlier owner's message in the same way", async (t) 
   }
 });
 
-test('the digest is that of 0.5.0, whose broker groups send nothing else', async (t) => {
+test('the digest is that of 0.6.0, whose broker groups compare it with theirs', async (t) => {
   const { broker } = await open(t);
   const options = { bodies: new ReadableBodies(), settings: broker.settings };
   const message = outgoing({
@@ -116,10 +116,8 @@ test('the digest is that of 0.5.0, whose broker groups send nothing else', async
     userFlag: 3,
     userProperties: { ONCE_REF: 'k', to: '付', 'X-B3-TraceId': '1', traceparent: 'x' },
   });
-  const old = { contents: 'dciO1zEKx_HaMh2_WxI3W44ODRI23gG2g2N2TFfU_9o' };
-  equal((await describeContents(options, message)).contents, old.contents);
-  deepEqual(await differencesOf(options, old, message), []);
-  deepEqual(await differencesOf(options, old, { ...message, tag: 'u' }), ['contents']);
+  const { contents } = await describeContents(options, message);
+  equal(contents, 'dciO1zEKx_HaMh2_WxI3W44ODRI23gG2g2N2TFfU_9o');
 });
 
 test('on a topic without a period, a retry with new trace context is recognised by its id', async (t) => {

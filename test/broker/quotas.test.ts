@@ -13,6 +13,7 @@ import { classicPull, classicSend, openBothPorts } from './both-ports.ts';
 import { type Fixture, GROUP, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
 import { numberIn } from './classic-client.ts';
+import { sendTogether } from './send-together.ts';
 
 async function open(t: TestContext): Promise<Fixture> {
   const fixture = await openBroker();
@@ -103,7 +104,7 @@ test('sends are admitted, refused and told when to retry as the model says', asy
           quotaUser: user,
           messages: sizes.map((size) => outgoing({ topic, body: new Uint8Array(size) })),
         }));
-        const { outcomes } = await serve({ kind: 'sendEach', sends }, 'sentEach');
+        const outcomes = await sendTogether(serve, sends);
         deepEqual(
           outcomes.map(({ message }) => message.replace(/^.*second. /, '')),
           want,
@@ -211,10 +212,6 @@ test('only a node can name the user to charge', () => {
   const alice = { kind: 'user', name: 'alice', from: '' } as const;
   const own = { ...send, quotaUser: 'alice' };
   deepEqual(chargedTo(alice, send), own);
-  deepEqual(chargedTo(alice, { kind: 'sendEach', sends: [send] }), {
-    kind: 'sendEach',
-    sends: [own],
-  });
   const drafts = { kind: 'sendDrafts', topics: [], sends: [], drafts: new Uint8Array(0) } as const;
   deepEqual(chargedTo(alice, { ...drafts, quotaUsers: [{ from: 0, user: 'bob' }] }), {
     ...drafts,

@@ -5,6 +5,7 @@ import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
 import { MESSAGE_LIMITS } from '../../src/broker/common/limits/messages.ts';
 import { APPENDS } from '../../src/broker/common/limits/produce.ts';
 import { openBroker, outgoing, TOPIC } from './broker-fixture.ts';
+import { sendTogether } from './send-together.ts';
 
 test('messages of one send are stored in order, next to each other', async () => {
   const { send, replica } = await openBroker();
@@ -109,7 +110,7 @@ test('a refused proposal that several queues share leaves a gap in none of them'
   await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 2 }, 'topicPut');
   const sendTo = async (...queueIds: number[]) => {
     const sends = queueIds.map((queueId) => ({ queueId, messages: [outgoing(), outgoing()] }));
-    const { outcomes } = await serve({ kind: 'sendEach', sends }, 'sentEach');
+    const outcomes = await sendTogether(serve, sends);
     return outcomes.map(({ failure, receipts }) => failure ?? receipts[0]?.queueOffset);
   };
   replica.commitMode = 'held';
@@ -135,12 +136,12 @@ test('a send to a topic that is being deleted does not fail those that came with
   const deleting = serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
   await clock.advanceSettling(0);
   const sends = ['other', TOPIC, 'other'].map((topic) => ({ messages: [outgoing({ topic })] }));
-  const together = serve({ kind: 'sendEach', sends }, 'sentEach');
+  const together = sendTogether(serve, sends);
   await clock.advanceSettling(0);
   replica.commitOpen();
   replica.commitMode = 'auto';
   deepEqual(
-    (await together).outcomes.map(({ failure, receipts }) => failure ?? receipts[0]?.queueOffset),
+    (await together).map(({ failure, receipts }) => failure ?? receipts[0]?.queueOffset),
     [0, 'topicNotFound', 1],
   );
   await sending;

@@ -1,7 +1,6 @@
 /** Retries and replies reach their consumers and producers in whichever broker group those are. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { encodePlacedRecord } from '../../src/protocol/message/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,
@@ -63,17 +62,6 @@ test('a copy that was sent to a broker group which nobody polls comes back', asy
   deepEqual(await awaitRetries(), ['failing 2']);
   const { group } = await c.serve({ kind: 'groupDescribe', group: GROUP }, 'group');
   deepEqual([group.queues.filter(({ lag }) => lag > 0), await member.letters()], [[], []]);
-});
-
-test('an older leader that looks for the original of a copy is told that there is none', async (t) => {
-  const { a } = await openScene(t);
-  await a.send({ messageId: 'failing' });
-  const record = encodePlacedRecord(await new PullingMember(a).takeOne(TOPIC));
-  const answer = await a.serve(
-    { kind: 'retryRedeliver', group: GROUP, record },
-    'retryRedelivered',
-  );
-  equal(answer.outcome, 'absent');
 });
 
 /** One retry waits. Then `act` runs every few seconds for three minutes. @returns the member */

@@ -13,7 +13,6 @@ import { LEVEL_4_ENTRIES } from './sample-level-4.ts';
 import { LEVEL_5_ENTRIES } from './sample-level-5.ts';
 import { LEVEL_6_ENTRIES } from './sample-level-6.ts';
 import { LEVEL_2_ENTRIES, SMALL_WINDOW } from './sample-log.ts';
-import * as requests from './sample-requests.ts';
 
 export interface StateFixture {
   readonly entries: readonly {
@@ -27,13 +26,9 @@ export interface StateFixture {
   readonly snapshot: readonly string[];
 }
 
-/** Values whose bytes are in `commands` and `requests`. */
+/** Values whose bytes are in `commands`. */
 export interface SampleValues {
   readonly commands: readonly Command[];
-  readonly brokerCalls: readonly object[];
-  readonly brokerReplies: readonly object[];
-  readonly adminCalls: readonly object[];
-  readonly adminReplies: readonly object[];
 }
 
 export interface Samples {
@@ -48,13 +43,7 @@ export interface Samples {
 
 const SAMPLES: Readonly<Record<string, Samples>> = {
   c32f520: {
-    values: () => ({
-      commands: COMMANDS,
-      brokerCalls: requests.BROKER_CALL_SAMPLES,
-      adminCalls: requests.ADMIN_CALL_SAMPLES,
-      brokerReplies: requests.BROKER_REPLY_SAMPLES,
-      adminReplies: requests.ADMIN_REPLY_SAMPLES,
-    }),
+    values: () => ({ commands: COMMANDS }),
     entries: ENTRIES,
     stateOptions: {},
     topics: ['gone', 'orders'],

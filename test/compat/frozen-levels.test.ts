@@ -1,4 +1,5 @@
 /** The feature levels of the newest release gain nothing, and its fixtures cover all that they have. */
+
 import { deepEqual, notDeepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { VERSION } from '../../src/node/process/version.ts';
@@ -13,6 +14,7 @@ import { TestLog } from '../store/command-log.ts';
 import { fixture, type StateFixture, samplesOf } from './fixtures.ts';
 import { type Declarations, frozenForms } from './frozen-forms.ts';
 import { RELEASES } from './releases.ts';
+import { RETIRED_KINDS } from './retired-requests.ts';
 
 const newest = RELEASES.at(-1)!;
 const today: Declarations = {
@@ -34,7 +36,9 @@ test(`commands, fields, tables and requests up to level ${newest.level} are thos
   const released = fixture<readonly string[]>(newest, 'forms');
   const forms = frozenForms(today, newest.level);
   const added = forms.filter((line) => !released.includes(line));
-  const removed = released.filter((line) => !forms.includes(line));
+  const isRetired = (line: string) =>
+    RETIRED_KINDS.some((kind) => line.startsWith(`broker request ${kind}:`));
+  const removed = released.filter((line) => !forms.includes(line) && !isRetired(line));
   const advice = `A released level is frozen: declare what is new with \`since: ${newest.level + 1}\``;
   const found = JSON.stringify({ added, removed }, null, 2);
   deepEqual([...added, ...removed], [], `${advice}. ${found}`);

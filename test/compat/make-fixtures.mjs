@@ -100,7 +100,7 @@ function makeRecords() {
   const requests = {};
   for (const [service, codec, envelope] of [
     ['broker', BROKER_CALLS, { leaderTerm: 7, retried: true, group: 'broker-b' }],
-    ['admin', ADMIN_CALLS, { stale: true, options: samplesOf({ commit: 'c32f520' }).values().adminCalls[1].options }],
+    ['admin', ADMIN_CALLS, { stale: true, options: samplesOf({ commit: '677c6ccc' }).values().adminCalls[0].options }],
   ]) {
     const calls = codec.requests.map((form) => ({ remainingMs: 2_000, hops: 1, ...envelope, request: sampleOf(form) }));
     const answers = new Set(codec.requests.flatMap((form) => form.answers));

@@ -10,6 +10,7 @@ export function aRegistration(changes: Partial<Registration> = {}): Registration
     storeUuid: 'uuid-n1',
     term: Term(1),
     claimsLeadership: false,
+    standing: 'new',
     addresses: { raft: '127.0.0.1:1', grpc: '127.0.0.1:2', http: '127.0.0.1:3' },
     topics: [],
     topicsVersion: 0,

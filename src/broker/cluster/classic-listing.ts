@@ -2,7 +2,7 @@
  * What a node registers about the queues that classic clients see under its broker names (namesrv/classic-routes.ts).
  *
  * A fixed topic is listed only by the broker group that answers to the name of its home, and a closed topic only for
- * reading. Both are expressed as queue counts and permissions, so a name server of 0.2.0 gets them right too.
+ * reading. Both are expressed as queue counts and permissions.
  * The other owners of a fixed topic's queues offer to relay its sends.
  */
 import type { ClassicPort } from '../../protocol/nodes/name-server.ts';

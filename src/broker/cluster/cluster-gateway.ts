@@ -96,9 +96,8 @@ export class ClusterGateway implements Gateway {
       onRefusal,
       layout: (topic) => own.layout(topic),
       hasOrderHomes: () => !this.#isAlone || !others.isKnown,
-      storesHere: (topic) => own.takes('sendDrafts') && own.hasTopic(topic),
+      storesHere: (topic) => own.hasTopic(topic),
       locate: (...asked) => this.#locate(...asked),
-      featureLevel: () => own.local.featureLevel?.() ?? 0,
       ask: this.#askToStore,
     });
     this.#acks = new JointAcks({
@@ -130,10 +129,6 @@ export class ClusterGateway implements Gateway {
 
   isFollower(): boolean {
     return this.#options.own.isFollower();
-  }
-
-  takes(kind: BrokerRequest['kind']): boolean {
-    return this.#options.own.takes(kind);
   }
 
   founder(): string | null {
@@ -232,11 +227,6 @@ export class ClusterGateway implements Gateway {
   readonly #askToStore: AskGroup = async (brokerGroup, request, context) => {
     const { groupId, others, own } = this.#options;
     const isOwn = brokerGroup === groupId;
-    if (isOwn && !own.takes(request.kind))
-      throw new BrokerError(
-        'unsupported',
-        `This broker group does not support ${request.kind} yet.`,
-      );
     const answer = await (isOwn
       ? own.call(request, context)
       : others.ask(brokerGroup, passedOn(request, groupId), context));

@@ -27,8 +27,6 @@ const PROPERTIES_LENGTH_SIZE_BYTES = 2;
 /** The request as this node passes it to another broker group. Only classic sends change. @throws BrokerError */
 export function passedOn<R extends BrokerRequest>(request: R, entryGroup: string): R {
   if (request.kind === 'sendDrafts') return { ...request, ...markedDrafts(request, entryGroup) };
-  if (request.kind === 'sendEach')
-    return { ...request, sends: request.sends.map((send) => markedSend(send, entryGroup)) };
   return request.kind === 'send' ? { ...request, ...markedSend(request, entryGroup) } : request;
 }
 
@@ -50,7 +48,7 @@ export function withStoringGroup<A extends BrokerResponse>(
     return { ...receipt, brokerGroup, groupNumber: numberOf(numbering, brokerGroup) };
   };
   if (answer.kind === 'sent') return { ...answer, receipts: answer.receipts.map(located) };
-  if (answer.kind !== 'draftsSent' && answer.kind !== 'sentEach') return answer;
+  if (answer.kind !== 'draftsSent') return answer;
   const outcomes = answer.outcomes.map((each) => ({
     ...each,
     receipts: each.receipts.map(located),

@@ -2,7 +2,6 @@
 
 import { unreachable } from '../../base/assert.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import type { NodeId } from '../../base/units.ts';
 import { BrokerCallFailure } from '../../client/broker-call-client.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
 import { BrokerError, type BrokerRequest } from '../common/broker-api.ts';
@@ -23,13 +22,6 @@ export function asBrokerError(error: unknown): BrokerError {
     return brokerError('messageDamaged', {}, { cause: error });
   }
   throw error;
-}
-
-export function tooOld(leader: NodeId, request: BrokerRequest): BrokerError {
-  const isSql = request.kind === 'receive' && 'sql' in request.filter;
-  return isSql
-    ? brokerError('leaderWithoutSql', { leader })
-    : brokerError('leaderTooOld', { leader, request: request.kind });
 }
 
 export function noLeader(): BrokerError {

@@ -39,8 +39,6 @@ export interface Gateway extends BrokerGateway {
   logEnd(): LogEnd;
   /** Whether another node is known to lead, whose state may be newer. */
   isFollower(): boolean;
-  /** Whether every member knows this form of sends, with all its fields. */
-  takes(kind: BrokerRequest['kind']): boolean;
   /** The first broker group of the cluster; null: there is no catalogue yet. */
   founder(): string | null;
   /** The catalogue's row for the broker group with this name or number. */
@@ -60,12 +58,6 @@ export function createGateway(options: GatewayOptions): Gateway {
 }
 
 const NEW_CALL = { hops: 0, retried: false } as const;
-/** The requests that carry sends, and the feature level that has all their fields. A leader refuses the newer ones of `send`. */
-const SEND_LEVELS = new Map<BrokerRequest['kind'], number>([
-  ['send', 0],
-  ['sendEach', 2],
-  ['sendDrafts', 3],
-]);
 
 class GroupGateway implements Gateway {
   readonly local: Gateway['local'];
@@ -113,10 +105,6 @@ class GroupGateway implements Gateway {
     return leader !== null && leader !== this.local.nodeId;
   }
 
-  takes(kind: BrokerRequest['kind']): boolean {
-    return this.#options.replica.state.featureLevel >= (SEND_LEVELS.get(kind) ?? 0);
-  }
-
   readonly founder = (): string | null => this.#options.replica.state.founder();
   readonly listed: Gateway['listed'] = (key) => this.#options.replica.state.listedGroup(key);
 
@@ -133,7 +121,8 @@ class GroupGateway implements Gateway {
 
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
     // The batcher counts refused sends, because only the batcher knows which refusals are final.
-    const onFailure = SEND_LEVELS.has(request.kind) ? throwAsBrokerError : this.#onFailure;
+    const isSend = request.kind === 'send' || request.kind === 'sendDrafts';
+    const onFailure = isSend ? throwAsBrokerError : this.#onFailure;
     return this.#calls.run(request, context, NEW_CALL).catch(onFailure);
   }
 

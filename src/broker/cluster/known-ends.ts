@@ -11,7 +11,7 @@ import type { BrokerRequest, BrokerResponse, ReceiveRequest } from '../common/br
 import { STOPPED } from '../common/limits/consume.ts';
 import { withNewerEnds } from '../common/log-ends.ts';
 
-/** An empty list would not be told from that of an older version, which sends none. */
+/** An empty list arrives as an absent one, which does not ask for the ends. */
 const NOTHING_KNOWN: readonly LogEnd[] = [{ brokerGroup: '', term: 0, endOffset: 0 }];
 
 /** A poll that does not wait must not end empty for want of a second one. */

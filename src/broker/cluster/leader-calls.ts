@@ -43,7 +43,7 @@ import { LeadershipLost } from '../common/leadership-lost.ts';
 import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
 import { FOLLOWER_READS } from '../common/limits/pull.ts';
 import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
-import { endedEarly, ignoreExpected, noLeader, outcomeUnknown, tooOld } from './gateway-errors.ts';
+import { endedEarly, ignoreExpected, noLeader, outcomeUnknown } from './gateway-errors.ts';
 import { isMisrouted, spreadTopicOf } from './outdated-layouts.ts';
 import { RuleVersions } from './rule-versions.ts';
 import { SendRetryOrder, type SendTurn } from './send-retry-order.ts';
@@ -105,7 +105,6 @@ const BEFORE_MIGRATION: readonly BrokerRequest['kind'][] = [
 export class LeaderCalls {
   readonly #options: LeaderCallsOptions;
   readonly #nodeId: NodeId;
-  readonly #bootId: string;
   readonly #scopes = new InFlightMap<number, CallScope>();
   /** The polls of users that wait at this leader. */
   readonly #polls = new Map<CallScope, Attempt>();
@@ -121,10 +120,8 @@ export class LeaderCalls {
 
   constructor(options: LeaderCallsOptions) {
     const { replica } = options;
-    const { nodeId, bootId } = replica.status();
     this.#options = options;
-    this.#nodeId = nodeId;
-    this.#bootId = bootId;
+    this.#nodeId = replica.status().nodeId;
     this.#versions = new RuleVersions(replica.state, () => this.#onUsersChange());
     replica.onRoleChange(() => this.#onChange());
     replica.onLeadership(() => this.#onChange());
@@ -144,7 +141,7 @@ export class LeaderCalls {
   /** @throws LeadershipLost for forwarded calls only */
   run(request: BrokerRequest, context: CallContext, origin: Origin): Promise<BrokerResponse> {
     if (idQuestionOf(request) === null) return this.#run(request, context, origin);
-    // RocketMQ's tools and older versions give only names. The leader is asked, since this node's state may be stale.
+    // RocketMQ's tools give only names. The leader is asked, since this node's state may be stale.
     const identify: Identify = async (question) =>
       checkedAnswer(question, await this.#run(question, context, origin));
     return withIds(request, identify).then((named) => this.#run(named, context, origin));
@@ -153,7 +150,7 @@ export class LeaderCalls {
   #run(request: BrokerRequest, context: CallContext, origin: Origin): Promise<BrokerResponse> {
     const isRoutedHere = origin.hops === 0 && origin.group === undefined;
     return this.#untilAnswered({
-      request: origin.hops === 0 ? this.#asRelay(request) : request,
+      request: origin.hops === 0 ? this.#withAttemptId(request) : request,
       context,
       startedAtMs: this.#options.clock.monotonicMs(),
       hops: origin.hops,
@@ -315,7 +312,7 @@ export class LeaderCalls {
       if (error.reason === 'unsupported') {
         // `unsupported` may also mean that the request had a number out of range.
         checkNumbers(attempt.request);
-        throw tooOld(leader, attempt.request);
+        throw brokerError('leaderTooOld', { leader, request: attempt.request.kind });
       }
       noteTry(attempt);
       return { kind: 'pause' };
@@ -409,17 +406,12 @@ export class LeaderCalls {
     return { ...request, waitMs: Math.max(0, Math.round(request.waitMs - waitedMs)) };
   }
 
-  /**
-   * Tells the leader which node relays the answer of a poll to the client.
-   * A poll without an attempt id gets one, so that a repeated try can find what it was given.
-   */
-  #asRelay(request: BrokerRequest): BrokerRequest {
-    if (request.kind !== 'receive') return request;
-    const relayed = { ...request, relay: this.#bootId };
-    if (request.attemptId !== '') return relayed;
+  /** A poll without an attempt id gets one, so that a repeated try can find what it was given. */
+  #withAttemptId(request: BrokerRequest): BrokerRequest {
+    if (request.kind !== 'receive' || request.attemptId !== '') return request;
     const { clock } = this.#options;
     this.#attemptCount++;
-    return { ...relayed, attemptId: `${this.#nodeId}.${clock.wallMs()}.${this.#attemptCount}` };
+    return { ...request, attemptId: `${this.#nodeId}.${clock.wallMs()}.${this.#attemptCount}` };
   }
 }
 

@@ -5,7 +5,6 @@ import { outgoing, TOPIC } from '../../../test/broker/broker-fixture.ts';
 import { ManualClock, settled } from '../../../test/memory/manual-clock.ts';
 import { viewOf } from '../../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../../base/units.ts';
-import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { DECLINED, DRAFT_RECEIPT, NO_RECEIPTS } from '../../protocol/message-draft.ts';
 import { refusedOutcome } from '../../protocol/requests/produce.ts';
 import { topicClosed } from '../../protocol/stored-elsewhere.ts';
@@ -49,7 +48,6 @@ function batcherOfOwnTopic(groupId: string, ask: AskGroup) {
     hasOrderHomes: () => true,
     storesHere: () => true,
     locate: async () => groupId,
-    featureLevel: () => LEVEL_OF.shortSends,
     ask,
     onRefusal: () => {},
   });
@@ -149,7 +147,6 @@ function ownedElsewhere() {
     hasOrderHomes: () => true,
     storesHere: () => true,
     locate: async () => 'entry',
-    featureLevel: () => LEVEL_OF.shortSends,
     ask: ask as AskGroup,
     onRefusal: () => {},
   });

@@ -27,7 +27,7 @@ import { HeldBodies } from '../common/held-bodies.ts';
 import { JOINT_CALLS, MOVED_SENDS as LIMITS } from '../common/limits/produce.ts';
 import { ENTRY_MARK_LENGTH_MAX } from '../common/message-identity.ts';
 import { endedEarly } from './gateway-errors.ts';
-import { type AskGroup, callWith, fitsShortForm } from './send-call.ts';
+import { type AskGroup, callWith } from './send-call.ts';
 import { SendGathering } from './send-gathering.ts';
 import { type Lane, type QueuedSend, SendLanes, type SpreadKey } from './send-lanes.ts';
 
@@ -39,12 +39,10 @@ export interface SendBatcherOptions {
   readonly layout: (topic: string) => TopicLayout | null;
   /** Whether ordered messages may belong to another broker group than the rest of their topic. */
   readonly hasOrderHomes: () => boolean;
-  /** Whether this node's own broker group has the topic, and takes drafts. */
+  /** Whether this node's own broker group has the topic. */
   readonly storesHere: (topic: string) => boolean;
   /** The broker group for the sends of a spread topic. @throws BrokerError */
   readonly locate: (topic: string, isOrdered: boolean, context: CallContext) => Promise<string>;
-  /** That of this node's own broker group. */
-  readonly featureLevel: () => number;
   readonly ask: AskGroup;
   readonly onRefusal: (code: BrokerErrorCode) => void;
 }
@@ -272,8 +270,7 @@ export class SendBatcher {
     try {
       const brokerGroup = call.brokerGroup ?? (await locate(topic, key === 'orderHome', context));
       const mayDecline = call.mayOverlap && brokerGroup === groupId;
-      const level = this.#options.featureLevel();
-      const isShort = mayDecline && sends.every((each) => fitsShortForm(each, level));
+      const isShort = mayDecline && sends.every(({ send }) => send.plainId !== null);
       results = await callWith(sends, isShort, (request) => ask(brokerGroup, request, context));
     } catch (error) {
       if (!(error instanceof Error)) throw error;

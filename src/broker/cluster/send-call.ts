@@ -1,23 +1,20 @@
-/** One call of send-batcher.ts: the request for its sends, in a form that the leader knows, and the result of each. */
+/** One call of send-batcher.ts: the request for its sends, and the result of each. */
 import { readU64, viewOf } from '../../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { DECLINED, DRAFT_RECEIPT } from '../../protocol/message-draft.ts';
 import { refusalIn } from '../../protocol/requests/produce.ts';
-import {
-  type AnswerTo,
-  BrokerError,
-  type BrokerRequest,
-  type CallContext,
-  type EncodedSend,
-  type Send,
-  type SendDraftsRequest,
-  type SendOutcome,
-  type SendReceipt,
-  type SendResult,
+import type {
+  AnswerTo,
+  BrokerRequest,
+  CallContext,
+  EncodedSend,
+  SendDraftsRequest,
+  SendOutcome,
+  SendReceipt,
+  SendResult,
 } from '../common/broker-api.ts';
-import { decodeEncodedSend, joinedDrafts } from '../common/drafts.ts';
+import { joinedDrafts } from '../common/drafts.ts';
 import type { QueuedSend } from './send-lanes.ts';
 
 /** Passes calls to this node's own broker group on at once, in their order. @throws BrokerError */
@@ -26,7 +23,6 @@ export type AskGroup = <R extends BrokerRequest>(
   request: R,
   context: CallContext,
 ) => Promise<AnswerTo<R>>;
-type Ask = <R extends BrokerRequest>(request: R) => Promise<AnswerTo<R>>;
 
 /**
  * @param isShort use the short form, in which a leader does not say where else a send belongs
@@ -36,26 +32,10 @@ type Ask = <R extends BrokerRequest>(request: R) => Promise<AnswerTo<R>>;
 export async function callWith(
   queued: readonly QueuedSend[],
   isShort: boolean,
-  ask: Ask,
+  ask: (request: SendDraftsRequest) => Promise<AnswerTo<SendDraftsRequest>>,
 ): Promise<readonly (SendResult | null)[]> {
-  try {
-    const answer = await ask(requestOf(queued, isShort));
-    return isShort ? shortResultsOf(answer, queued) : resultsOf(answer.outcomes, queued.length);
-  } catch (error) {
-    // The broker group is below feature level 3, and has executed nothing.
-    if (!isUnsupported(error) || queued.some(({ fixedId }) => fixedId !== undefined)) throw error;
-    return callDecoded(
-      queued.map(({ send }) => decodeEncodedSend(send)),
-      ask,
-    );
-  }
-}
-
-export function fitsShortForm({ send }: QueuedSend, featureLevel: number): boolean {
-  const { drafted, plainId } = send;
-  if (plainId === null) return false;
-  if (drafted.count > 1) return featureLevel >= LEVEL_OF.shortBatches;
-  return featureLevel >= LEVEL_OF.shortSends || (plainId.isClassic && plainId.isAscii);
+  const answer = await ask(requestOf(queued, isShort));
+  return isShort ? shortResultsOf(answer, queued) : resultsOf(answer.outcomes, queued.length);
 }
 
 function requestOf(queued: readonly QueuedSend[], isShort: boolean): SendDraftsRequest {
@@ -130,20 +110,4 @@ function receiptAt(view: DataView, at: number): SendReceipt {
     physicalOffset: PhysicalOffset(readU64(view, at + DRAFT_RECEIPT.physicalOffsetAt)),
     duplicate: false,
   };
-}
-
-/** Calls a leader of version 0.2.0, which knows `sendEach`, or 0.1.0, which does not. */
-async function callDecoded(sends: readonly Send[], ask: Ask): Promise<readonly SendResult[]> {
-  try {
-    if (sends.length > 1)
-      return resultsOf((await ask({ kind: 'sendEach', sends })).outcomes, sends.length);
-  } catch (error) {
-    if (!isUnsupported(error)) throw error;
-  }
-  const results = await Promise.allSettled(sends.map((send) => ask({ kind: 'send', ...send })));
-  return results.map((each) => (each.status === 'fulfilled' ? each.value.receipts : each.reason));
-}
-
-function isUnsupported(error: unknown): boolean {
-  return error instanceof BrokerError && error.code === 'unsupported';
 }

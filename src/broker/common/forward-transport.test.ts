@@ -41,12 +41,11 @@ const echo = async ({ request }: BrokerCall): Promise<BrokerReply> => {
 async function listen(
   t: TestContext,
   answer: (call: BrokerCall, signal: AbortSignal) => Promise<BrokerReply>,
-  { port = 0, hasStreams = true } = {},
+  { port = 0 } = {},
 ): Promise<{ readonly server: Server; readonly port: number }> {
   const server = new Server();
   const { definition, implementation } = brokerService({ answer });
-  const { call } = definition;
-  server.addService(hasStreams ? definition : { call: call! }, implementation); // declared there
+  server.addService(definition, implementation);
   t.after(() => server.forceShutdown());
   const bound = await new Promise<number>((resolve, reject) => {
     const credentials = ServerCredentials.createInsecure();
@@ -66,18 +65,16 @@ function transportOf(t: TestContext) {
 
 const textOf = (reply: BrokerReply) => (reply.kind === 'failure' ? reply.message : reply.kind);
 
-for (const hasStreams of [true, false]) {
-  test(`each call gets its own answer from a node ${hasStreams ? 'with' : 'without'} streams`, async (t) => {
-    const { port } = await listen(t, echo, { hasStreams });
-    const transport = transportOf(t);
-    const ids = Array.from({ length: 300 }, (_, i) => `m${i}`);
-    const sends = ids.map((id, i) => aSend(id, i % 50 === 0 ? 200_000 : 100));
-    const replies = await Promise.all(
-      sends.map((call) => transport.call(`127.0.0.1:${port}`, call, never)),
-    );
-    deepEqual(replies.map(textOf), ids);
-  });
-}
+test('each call gets its own answer', async (t) => {
+  const { port } = await listen(t, echo);
+  const transport = transportOf(t);
+  const ids = Array.from({ length: 300 }, (_, i) => `m${i}`);
+  const sends = ids.map((id, i) => aSend(id, i % 50 === 0 ? 200_000 : 100));
+  const replies = await Promise.all(
+    sends.map((call) => transport.call(`127.0.0.1:${port}`, call, never)),
+  );
+  deepEqual(replies.map(textOf), ids);
+});
 
 test('when a node dies its callers hear that the outcome is open, and the next call finds its successor', async (t) => {
   let onAsked: () => void = () => {};

@@ -20,9 +20,6 @@ export interface ForwardTransport {
   close(): void;
 }
 
-/** After this many unary calls the stream is tried again: the node may have been upgraded. */
-const UNSUPPORTED_CALLS = 1_000;
-
 /** Keeps connections to each address that it has called; these are the members of the group. */
 export function createGrpcForwardTransport(): ForwardTransport {
   const nodes = new Map<string, NodeCalls>();
@@ -69,8 +66,6 @@ class NodeCalls {
   readonly #single: BrokerCallClient;
   readonly #writes: CallStream<BrokerCall, BrokerReply>;
   readonly #polls: CallStream<BrokerCall, BrokerReply>;
-  /** Unary calls left before the streams are tried again. */
-  #unsupportedCalls = 0;
 
   constructor(address: string) {
     this.#single = createBrokerCallClient(address);
@@ -83,21 +78,10 @@ class NodeCalls {
     this.#polls = new CallStream(address, codec);
   }
 
-  async call(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
+  call(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
     const { stream } = BROKER_CALLS.formOf(call.request);
     if (stream === null) return this.#single.call(call, signal);
-    if (this.#unsupportedCalls > 0) {
-      this.#unsupportedCalls--;
-      return this.#single.call(call, signal);
-    }
-    try {
-      return await (stream === 'polls' ? this.#polls : this.#writes).call(call, signal);
-    } catch (error) {
-      const isUnsupported = error instanceof BrokerCallFailure && error.reason === 'unsupported';
-      if (!isUnsupported) throw error;
-      this.#unsupportedCalls = UNSUPPORTED_CALLS;
-      return this.#single.call(call, signal);
-    }
+    return (stream === 'polls' ? this.#polls : this.#writes).call(call, signal);
   }
 
   close(): void {

@@ -39,11 +39,7 @@ export class HeldBodies {
 
 export function bodyBytesOf(request: BrokerRequest): number {
   if (request.kind === 'send' || request.kind === 'sendCheck') return bodySizeOf(request);
-  if (request.kind === 'sendDrafts') return request.drafts.length;
-  if (request.kind !== 'sendEach') return 0;
-  let sizeBytes = 0;
-  for (const send of request.sends) sizeBytes += bodySizeOf(send);
-  return sizeBytes;
+  return request.kind === 'sendDrafts' ? request.drafts.length : 0;
 }
 
 /** Properties count too: those of a small message can have 28 KiB. */

@@ -18,7 +18,7 @@ const NAME_SIZE_BYTES_MAX = 255;
 /** @throws BrokerError */
 export function checkRequestBounds(request: BrokerRequest): void {
   // The services of 0.1.0 check every field, with error codes that clients rely on.
-  if (request.kind === 'sendEach' || request.kind === 'sendDrafts') return;
+  if (request.kind === 'sendDrafts') return;
   if (BROKER_CALLS.formOf(request).since === FIRST_LEVEL) return;
   checkNameSizes(request);
   if (request.kind !== 'pull' || !hasSmallNumbers(request)) checkNumbers(request);

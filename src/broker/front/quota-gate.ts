@@ -99,8 +99,6 @@ export function chargedTo(principal: Principal, request: BrokerRequest): BrokerR
     case 'pull':
       // V8 builds a literal with a spread on a slow path.
       return Object.assign({}, request, { quotaUser });
-    case 'sendEach':
-      return { ...request, sends: request.sends.map((send) => ({ ...send, quotaUser })) };
     case 'sendDrafts':
       return {
         ...request,

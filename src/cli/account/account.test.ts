@@ -9,10 +9,10 @@ import { dayText } from '../../base/parse-day.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import { ACCOUNT_LIMITS } from '../../protocol/requests/account.ts';
 
-async function open(t: TestContext, count = 1, featureLevel = 3) {
+async function open(t: TestContext, count = 1) {
   const brokers: Fixture[] = [];
   for (let at = 0; at < count; at++) {
-    const fixture = await openBroker({ groupId: `b${at}`, featureLevel });
+    const fixture = await openBroker({ groupId: `b${at}` });
     t.after(() => fixture.broker.close());
     await fixture.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
     brokers.push(fixture);
@@ -208,9 +208,4 @@ test('what cannot be answered has its cause and its exit code', async (t) => {
   }
   equal(await terminal.run('account', 'absent', '--losses'), 3);
   equal(await terminal.run('topic', 'list', '-o', 'csv'), 2);
-  for (const args of [[], ['--losses']]) {
-    const old = await (await open(t, 2, 2)).run(...args);
-    equal(old.exit, 4);
-    match(old.stderr, /counted from feature level 3 on[\s\S]*cluster features/);
-  }
 });

@@ -18,7 +18,6 @@ import {
 import { type TopicDay, todayOf, topicDaysOf } from '../../client/day-accounts.ts';
 import { NO_ARCHIVE } from '../../protocol/archive-url.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
-import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { ACCOUNT_LIMITS, dayOf, isOfEveryGroup } from '../../protocol/requests/account.ts';
 import {
   archiveUrlOf,
@@ -102,30 +101,16 @@ async function account(
       : showArchived(invocation, topics, { topic, day, group: options.group ?? null }, options);
   }
   const source = await sourceOf(invocation, options.brokerGroup);
-  try {
-    if (topic === undefined)
-      return await showWholeDay(invocation, topicDaysOf(source, day ?? 0), day ?? 0, options);
-    const query = { topic, group: options.group ?? null, day };
-    if (!options.losses)
-      return showAccount(invocation, await readAccount(source, query), options.output);
-    const found = await readLosses(source, query, ACCOUNT_LIMITS.keptLossCount);
-    // Losses outlive their topic and group, so a misspelt name or a future day would look like a clean record.
-    if (found.losses.length === 0 && invocation.silentGroups.size === 0)
-      await readAccountPage(source, query);
-    return showLosses(invocation, found, query, source.brokerGroups.length > 1, options.output);
-  } catch (error) {
-    if (!(error instanceof BrokerError) || error.code !== 'unsupported') throw error;
-    const { environment, targetFlags } = invocation;
-    throw new CliError({
-      exit: CLI_EXIT.refused,
-      what:
-        topic === undefined
-          ? `account: closing all topics requires feature level ${LEVEL_OF.businessDay}`
-          : `account ${topic}: messages are counted from feature level ${LEVEL_OF.account} on`,
-      why: error.message,
-      todo: `upgrade every node; \`${environment.program} cluster features${targetFlags}\` shows the level`,
-    });
-  }
+  if (topic === undefined)
+    return showWholeDay(invocation, topicDaysOf(source, day ?? 0), day ?? 0, options);
+  const query = { topic, group: options.group ?? null, day };
+  if (!options.losses)
+    return showAccount(invocation, await readAccount(source, query), options.output);
+  const found = await readLosses(source, query, ACCOUNT_LIMITS.keptLossCount);
+  // Losses outlive their topic and group, so a misspelt name or a future day would look like a clean record.
+  if (found.losses.length === 0 && invocation.silentGroups.size === 0)
+    await readAccountPage(source, query);
+  return showLosses(invocation, found, query, source.brokerGroups.length > 1, options.output);
 }
 
 async function showArchived(
@@ -175,13 +160,12 @@ async function archiveOf(
     const { settings } = await ask(brokerGroups[0] ?? '', { kind: 'settingList' });
     const url = settings.find(({ key }) => key === 'archive')?.value ?? NO_ARCHIVE;
     return url === NO_ARCHIVE ||
-      day > (await todayOf({ ask, brokerGroups }, 0)) - ACCOUNT_LIMITS.keptDayCount
+      day > (await todayOf({ ask, brokerGroups })) - ACCOUNT_LIMITS.keptDayCount
       ? null
       : url;
   } catch (error) {
     // The brokers are then asked for what they still have.
-    if (error instanceof BrokerError && ['unsupported', 'forbidden'].includes(error.code))
-      return null;
+    if (error instanceof BrokerError && error.code === 'forbidden') return null;
     throw error;
   }
 }
@@ -194,9 +178,7 @@ async function dayOfOption(
   const nowMs = invocation.environment.clock.wallMs();
   const parsed = parseDay(
     text,
-    isRelativeDay(text)
-      ? DAY_MS * (await todayOf(await sourceOf(invocation, brokerGroup), nowMs))
-      : nowMs,
+    isRelativeDay(text) ? DAY_MS * (await todayOf(await sourceOf(invocation, brokerGroup))) : nowMs,
   );
   if ('why' in parsed) throw usageError(`--day '${printable(text)}' is not a day`, parsed.why);
   return dayOf(parsed.startMs);

@@ -1,6 +1,6 @@
 /**
- * Has the brokers store archived messages again. An older broker, or a user who is not an operator, gets ordinary sends
- * instead, to which the rules of the topic apply.
+ * Has the brokers store archived messages again. A user who is not an operator makes ordinary sends instead,
+ * to which the rules of the topic apply.
  */
 import { mapBounded } from '../../base/map-bounded.ts';
 import { BrokerError, type OutgoingMessage } from '../../protocol/broker-api.ts';
@@ -72,7 +72,7 @@ export class ReplaySender {
     try {
       if (this.#mayPutBack) return await this.putBack(left, mayBeStored);
     } catch (error) {
-      if (!isNotOffered(error)) throw error;
+      if (!needsOperator(error)) throw error;
       this.#mayPutBack = false;
       this.#invocation.note(`sending as a producer, so the topic's rules apply: ${error.message}`);
     }
@@ -158,7 +158,7 @@ export class ReplaySender {
         }
       }
     } catch (error) {
-      if (!isNotOffered(error)) throw error;
+      if (!needsOperator(error)) throw error;
       this.#mayAskKept = false;
       this.#invocation.note(`also sending what ${topic} still has: ${error.message}`);
     }
@@ -193,9 +193,8 @@ function withOnceKey(message: OutgoingMessage, key: string | null): OutgoingMess
   return { ...message, userProperties: { ...message.userProperties, [ONCE_PROPERTY.key]: key } };
 }
 
-function isNotOffered(error: unknown): error is BrokerError {
-  if (!(error instanceof BrokerError)) return false;
-  return error.code === 'unsupported' || hasReason(error, 'superUserNeeded');
+function needsOperator(error: unknown): error is BrokerError {
+  return error instanceof BrokerError && hasReason(error, 'superUserNeeded');
 }
 
 function originOf({ stream }: ArchivedMessage): string {

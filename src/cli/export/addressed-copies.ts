@@ -11,7 +11,6 @@ import {
   type QueuePart,
   type StoredQueues,
 } from '../../client/stored-queues.ts';
-import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { addresseeOf } from '../../protocol/message/addressee.ts';
 import type { StoredMessage } from '../../protocol/message/message-record.ts';
 import { groupOfRetryTopic } from '../../protocol/reserved-topics.ts';
@@ -60,10 +59,9 @@ export class AddressedCopies {
       const readers = new Set(parts.flatMap(({ queue }) => queue.groups.map(({ group }) => group)));
       return (readers.size === 0 ? [] : parts).map((part) => {
         const scan: Scan = this.#scans.get(keyOf(part)) ?? { next: 0, lastOffsets: new Map() };
-        const readsAhead = isExported(topic) && (part.at.featureLevel ?? 0) >= LEVEL_OF.purgeUndo;
         const end = Math.min(
           part.queue.next,
-          readsAhead ? Number.POSITIVE_INFINITY : (part.queue.exported?.next ?? 0),
+          isExported(topic) ? Number.POSITIVE_INFINITY : (part.queue.exported?.next ?? 0),
         );
         return { topic, readers, part, scan, end };
       });

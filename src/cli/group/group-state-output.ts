@@ -83,10 +83,9 @@ export function lagListJson(listed: readonly ListedGroup[]): string {
   return jsonLine({ kind: 'groupList', groups: consumerGroups });
 }
 
-/** @param details null: the brokers are too old to give them */
 export function groupStateText(
   consumerGroup: GroupDescription,
-  details: GroupDetails | null,
+  details: GroupDetails,
   columns: number,
   paint: Paint,
 ): string {
@@ -94,15 +93,14 @@ export function groupStateText(
     wrap(printable(text), columns - LABEL_WIDTH).map(
       (line, i) => paint(`  ${i === 0 ? label : ''}`.padEnd(LABEL_WIDTH), 'dim') + line,
     );
-  const { heads: [oldest] = [], members = [] } = details ?? {};
+  const { heads, members } = details;
+  const [oldest] = heads;
   const suspectCount = sum(consumerGroup, 'suspectCount');
   const sections = [
     [
       `consumer group ${paint(consumerGroup.group, 'bold')}, ${plural(sum(consumerGroup, 'lag'), 'message')} to consume`,
       ...(oldest === undefined ? [] : field('oldest', headText(oldest))),
-      ...(details === null
-        ? []
-        : field('members', `${connectedCount(members) || 'none'} connected`)),
+      ...field('members', `${connectedCount(members) || 'none'} connected`),
       ...(suspectCount === 0 ? [] : field('suspects', suspectsText(suspectCount))),
       ...policyLines(consumerGroup, paint),
     ],
@@ -149,7 +147,7 @@ function headText(head: Located<QueueHead>): string {
 
 function queueTable(
   consumerGroup: GroupDescription,
-  details: GroupDetails | null,
+  details: GroupDetails,
   columns: number,
   paint: Paint,
 ): readonly string[] {
@@ -164,10 +162,7 @@ function queueTable(
       cell(head === undefined ? '-' : ageText(head.ageMs)),
     ];
   });
-  const omissions = {
-    useless: details === null ? ['oldest'] : [],
-    dispensable: ['next', 'in flight'],
-  };
+  const omissions = { dispensable: ['next', 'in flight'] };
   return fittingTable(
     [...groupColumn(consumerGroup.queues), ...QUEUE_COLUMNS],
     rows,
@@ -194,22 +189,19 @@ function memberFields(member: Member): readonly (readonly [string, string])[] {
   ];
 }
 
-export function groupStateJson(
-  consumerGroup: GroupDescription,
-  details: GroupDetails | null,
-): string {
+export function groupStateJson(consumerGroup: GroupDescription, details: GroupDetails): string {
   const headOf = headFinder(details);
   const queues = consumerGroup.queues.map((queue) => ({
     ...queueObject(queue),
-    lagMs: details && (headOf(queue)?.ageMs ?? 0),
+    lagMs: headOf(queue)?.ageMs ?? 0,
   }));
-  const oldest = details?.heads[0];
+  const oldest = details.heads[0];
   return jsonLine({
     kind: 'group',
     group: {
       ...groupObject(consumerGroup),
       lag: String(sum(consumerGroup, 'lag')),
-      lagMs: details && (oldest?.ageMs ?? 0),
+      lagMs: oldest?.ageMs ?? 0,
       inFlightCount: sum(consumerGroup, 'inFlightCount'),
       suspectCount: sum(consumerGroup, 'suspectCount'),
       oldest:
@@ -221,9 +213,9 @@ export function groupStateJson(
               clientId: oldest.clientId || null,
             },
       queues,
-      memberCount: details && connectedCount(details.members),
-      members: details?.members.map(memberObject) ?? null,
-      subscriptionConflicts: details && subscriptionConflicts(details.members),
+      memberCount: connectedCount(details.members),
+      members: details.members.map(memberObject),
+      subscriptionConflicts: subscriptionConflicts(details.members),
     },
   });
 }
@@ -238,11 +230,11 @@ function memberObject(member: Member): object {
   };
 }
 
-function headFinder(details: GroupDetails | null): (queue: Queue) => QueueHead | undefined {
-  const heads = new Map(details?.heads.map((head) => [queueName(head), head]));
+function headFinder(details: GroupDetails): (queue: Queue) => QueueHead | undefined {
+  const heads = new Map(details.heads.map((head) => [queueName(head), head]));
   // The oldest message of a fixed queue may be in an earlier owner. Heads are sorted by age.
   const oldestOf = ({ queueId, topic }: Queue) =>
-    details?.heads.find((head) => head.topic === topic && head.queueId === queueId);
+    details.heads.find((head) => head.topic === topic && head.queueId === queueId);
   return (queue) => ('fixed' in queue ? oldestOf(queue) : heads.get(queueName(queue)));
 }
 

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { answered, failed, MemoryTerminal } from '../../../test/cli/memory-environment.ts';
+import { answered, MemoryTerminal } from '../../../test/cli/memory-environment.ts';
 import { QueueOffset } from '../../base/units.ts';
 import type { BrokerRequest, GroupDescription } from '../../protocol/broker-api.ts';
 
@@ -82,27 +82,30 @@ const billing: GroupDescription = {
   ],
 };
 
+const NO_DETAILS = answered({ kind: 'groupDetails', members: [], heads: [], silentNodes: [] });
+
 function changedBy(asked: BrokerRequest[], created = false): MemoryTerminal {
   return new MemoryTerminal((request) => {
     asked.push(request);
     if (request.kind === 'groupDescribe') return answered({ kind: 'group', group: billing });
-    if (request.kind === 'groupDetails') return failed('unsupported', 'too old');
+    if (request.kind === 'groupDetails') return NO_DETAILS;
     return answered({ kind: 'groupChanged', created, group: billing });
   });
 }
 
-test('group describe shows policy and lag even if the broker is too old to list members', async () => {
+test('group describe shows policy and lag', async () => {
   const terminal = changedBy([]);
   equal(await terminal.run('group', 'describe', 'billing'), 0);
   equal(
     terminal.stdout.text,
     `consumer group billing, 4 messages to consume
+  members       none connected
   attempts      5, then to %DLQ%billing
   backoff       10s, doubled up to 10m
   dead letters  12, 3 replayed, the last one 2026-11-20 10:03:11
 
-  topic   queue  next  in flight  lag
-  orders      0     7          2    4
+  topic   queue  next  in flight  lag  oldest
+  orders      0     7          2    4       -
 `,
   );
 });
@@ -112,7 +115,7 @@ test('group describe counts the suspects of all queues', async () => {
   const group = { ...billing, queues: [...suspected, ...billing.queues] };
   const outputOf = async (...flags: string[]) => {
     const terminal = new MemoryTerminal(({ kind }) =>
-      kind === 'groupDescribe' ? answered({ kind: 'group', group }) : failed('unsupported', 'old'),
+      kind === 'groupDescribe' ? answered({ kind: 'group', group }) : NO_DETAILS,
     );
     equal(await terminal.run('group', 'describe', 'billing', ...flags), 0);
     return terminal.stdout.text;

@@ -4,7 +4,6 @@ import { type Command, Option } from 'commander';
 import { groupActivities, groupDetails } from '../../client/activity.ts';
 import { prepareDeletion } from '../../client/removal-calls.ts';
 import { wholeGroupDeletion } from '../../client/with-ids.ts';
-import { BrokerError } from '../../protocol/broker-api.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -189,18 +188,14 @@ async function describe(invocation: Invocation, name: string): Promise<CliExit> 
   const { environment, note, output, paint, print, viewing } = invocation;
   const client = invocation.client();
   const consumerGroup = await client.groupDescribe(name, viewing);
-  const details = await groupDetails(client, name, viewing).catch((error: unknown) => {
-    if (!(error instanceof BrokerError) || error.code !== 'unsupported') throw error;
-    note(`members are not shown: ${error.message}`);
-    return null;
-  });
+  const details = await groupDetails(client, name, viewing);
   const { columns } = environment.stdout;
   print(
     output === 'json'
       ? groupStateJson(consumerGroup, details)
       : groupStateText(consumerGroup, details, columns, paint),
   );
-  for (const node of details?.silentNodes ?? [])
+  for (const node of details.silentNodes)
     note(`${node} did not answer: members connected only to it may be missing`);
   return CLI_EXIT.ok;
 }

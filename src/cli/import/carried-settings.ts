@@ -1,6 +1,5 @@
 /** The settings of RocketMQ's brokers that applications rely on. They replace our defaults, but no value that an operator chose. */
 import type { MqClient } from '../../client/mq-client.ts';
-import { BrokerError } from '../../protocol/broker-api.ts';
 import { CLUSTER_SETTINGS, unrecordedDefault } from '../../protocol/cluster-settings.ts';
 import { areDelayLevels } from '../../protocol/delay-levels.ts';
 
@@ -39,19 +38,12 @@ export async function carryOver(
     client.askCatalogue({ kind: 'settingPut', key, value, isDryRun }, { signal });
   const command = `mq-raft cluster settings set ${key} '${value}'`;
   const upgraded = String(unrecordedDefault(key));
-  try {
-    const others = (await put(true)).plans
-      .map(({ before }) => before)
-      .filter((each) => each !== value);
-    if (others.length === 0) return null;
-    const chosen = others.find((each) => each !== upgraded && !isStandard({ key, value: each }));
-    if (chosen !== undefined) return `${key} stays ${chosen}; for RocketMQ's value: ${command}`;
-    await put(false);
-    return `${key} is now ${value}, as at RocketMQ`;
-  } catch (error) {
-    if (!(error instanceof BrokerError) || error.code !== 'unsupported') throw error;
-    return value === upgraded
-      ? null
-      : `${key} cannot be carried over yet; after this cluster's upgrade: ${command}`;
-  }
+  const others = (await put(true)).plans
+    .map(({ before }) => before)
+    .filter((each) => each !== value);
+  if (others.length === 0) return null;
+  const chosen = others.find((each) => each !== upgraded && !isStandard({ key, value: each }));
+  if (chosen !== undefined) return `${key} stays ${chosen}; for RocketMQ's value: ${command}`;
+  await put(false);
+  return `${key} is now ${value}, as at RocketMQ`;
 }

@@ -2,13 +2,8 @@
 
 import { mapBounded } from '../../base/map-bounded.ts';
 import type { MqClient } from '../../client/mq-client.ts';
-import { aboutTopics, deletedSince, idsFrom } from '../../client/with-ids.ts';
-import {
-  type AnswerTo,
-  BrokerError,
-  type BrokerRequest,
-  type ImportProgress,
-} from '../../protocol/broker-api.ts';
+import { aboutTopics, deletedSince } from '../../client/with-ids.ts';
+import type { AnswerTo, BrokerRequest, ImportProgress } from '../../protocol/broker-api.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
 import { decodeMessageRecords, messageIdOf } from '../../protocol/message/message-record.ts';
 import { ANY_TYPE } from '../../protocol/message/message-types.ts';
@@ -86,20 +81,14 @@ export class Destination {
   }
 
   /** @returns null if this cluster has never exported */
-  exportId(): Promise<string | null> {
+  async exportId(): Promise<string | null> {
     const request = { kind: 'exportSurvey', afterTopic: '', withoutTopics: true } as const;
-    return orWithout(
-      async () => (await this.ask(request)).run?.exportId ?? null,
-      async () => null,
-    );
+    return (await this.ask(request)).run?.exportId ?? null;
   }
 
-  /** The copies of a RocketMQ queue that are still here, newest first, in pages. None below feature level 4. */
+  /** The copies of a RocketMQ queue that are still here, newest first, in pages. */
   async *copiesOf(topic: string, from: PlannedQueue): AsyncGenerator<readonly Stamp[], void> {
-    const found = await orWithout(
-      () => this.#survey(topic),
-      async () => null,
-    );
+    const found = await this.#survey(topic);
     const row = found && progressOf(found.imports, from);
     if (found === null || row === null) return;
     const { topicNumber, incarnation, queues } = found;
@@ -149,10 +138,7 @@ export class Destination {
         !isPaused && this.#groups.get(group)?.isPaused === true && this.pausedGroups.has(group);
       const plain = { group, maxAttempts, mayCreate: true };
       const change = { ...plain, ...((pauses || resumes) && { isPaused }) };
-      const answer = await orWithout(
-        () => client.groupChange(change, options),
-        () => client.groupChange(plain, options),
-      );
+      const answer = await client.groupChange(change, options);
       if (answer.group.isPaused === true) this.pausedGroups.add(group);
       else this.pausedGroups.delete(group);
       if (isPaused && answer.group.isPaused !== true)
@@ -160,15 +146,8 @@ export class Destination {
           `${group} is paused at RocketMQ and not here; to pause it: mq-raft group pause ${group}`,
         );
       // Delays that an operator has set here stay.
-      if (planned.delays !== undefined && answer.group.retry === null) {
-        await orWithout<unknown>(
-          () => client.groupChange({ ...plain, ...planned.delays }, options),
-          async () =>
-            note(
-              `${group} has a list of retry delays, which this cluster cannot store yet; import again after its upgrade`,
-            ),
-        );
-      }
+      if (planned.delays !== undefined && answer.group.retry === null)
+        await client.groupChange({ ...plain, ...planned.delays }, options);
       this.#groups.set(group, planned);
     });
   }
@@ -209,12 +188,11 @@ export class Destination {
     throw brokerError(present.get(topic)?.localId ? 'topicReplaced' : 'noSuchTopic', { topic });
   }
 
-  /** @returns no ids if the broker is too old to know them */
   async #idsOf(topics: readonly string[]): Promise<ReadonlyMap<string, ItemId>> {
     const found = new Map<string, ItemId>();
     for (let at = 0; at < topics.length; at += IDENTIFIED_NAMES_MAX) {
       const question = aboutTopics(topics.slice(at, at + IDENTIFIED_NAMES_MAX));
-      const { ids = [] } = await idsFrom((each) => this.ask(each), question);
+      const { ids } = await this.ask(question);
       for (const id of ids) found.set(id.name, id);
     }
     return found;
@@ -270,7 +248,7 @@ export class Destination {
     const opens = !isReadOnly && this.#readOnlyTopics.has(topic);
     if (queueCount > before || closes || opens) {
       const chosen = before === 0 ? messageTypes : [];
-      const change = {
+      await this.ask({
         kind: 'topicChange',
         topic,
         mayCreate: true,
@@ -280,13 +258,9 @@ export class Destination {
         // Queues in other broker groups would change the queue that a producer selects for a key.
         ...(this.#options.otherGroups.length > 0 &&
           !topic.startsWith('%') && { isForThisGroup: true }),
-      } as const;
-      // RocketMQ does not enforce the topic type for classic producers.
-      const isTyped = chosen.some((type) => type !== ANY_TYPE);
-      await orWithout(
-        () => this.ask({ ...change, ...(isTyped && { isClassicExempt: true }) }),
-        () => this.ask(change),
-      );
+        // RocketMQ does not enforce the topic type for classic producers.
+        ...(chosen.some((type) => type !== ANY_TYPE) && { isClassicExempt: true }),
+      });
     }
     if (isReadOnly && (closes || !isWritable)) this.#readOnlyTopics.add(topic);
     else this.#readOnlyTopics.delete(topic);
@@ -295,15 +269,5 @@ export class Destination {
         `${topic} is read-only at RocketMQ and not here; to close it: mq-raft topic set ${topic} --permission read`,
       );
     }
-  }
-}
-
-/** Falls back on the plain request where the cluster's feature level cannot store the full one. */
-async function orWithout<T>(full: () => Promise<T>, plain: () => Promise<T>): Promise<T> {
-  try {
-    return await full();
-  } catch (error) {
-    if (!(error instanceof BrokerError) || error.code !== 'unsupported') throw error;
-    return plain();
   }
 }

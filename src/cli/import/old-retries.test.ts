@@ -1,5 +1,5 @@
 /** Retries of POP consumers whose originals are too old for the import. */
-import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { GROUP, TOPIC } from '../../../test/broker/broker-fixture.ts';
 import { MigrationScene, THERE } from '../../../test/cli/migration-scene.ts';
@@ -66,9 +66,4 @@ test('a retry follows its queue to another broker group', async (t) => {
   await scene.imported();
   deepEqual(await scene.consumeAll(OTHER), []);
   deepEqual(await scene.consumeAll(), [id]);
-});
-
-test('at feature level 4 the proof says that the group skips the retry', async (t) => {
-  const { scene } = await imported(t, [GROUP], { settings: { featureLevel: 4 } });
-  match((await scene.ends(8, ...VERIFY)).flat, /billing payments skips 1 message/);
 });

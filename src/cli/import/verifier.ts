@@ -12,7 +12,6 @@ import {
 } from '../../client/stored-queues.ts';
 import type { Clock } from '../../io/clock.ts';
 import { delay } from '../../io/pause.ts';
-import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { waitingTexts } from './advice.ts';
 import {
   type ImportPlan,
@@ -25,7 +24,7 @@ import {
 import { RETRY } from './retry-owners.ts';
 import { survey } from './source.ts';
 import { type Finding, QueueComparison, type QueueReport } from './verify-queue.ts';
-import { DoomedRetries, foreignRetries } from './verify-retries.ts';
+import { foreignRetries } from './verify-retries.ts';
 
 /** Each queue that is being compared holds a page from both sides in memory. */
 const QUEUES_AT_ONCE_MAX = 8;
@@ -89,7 +88,6 @@ export class Verifier {
   readCount = 0;
   readonly #options: VerifierOptions;
   readonly #findings: Finding[] = [];
-  readonly #doomed = new DoomedRetries();
 
   constructor(options: VerifierOptions) {
     this.#options = options;
@@ -144,7 +142,7 @@ export class Verifier {
       positions: [
         ...topics.flatMap(({ positions }) => positions),
         ...lostRetries,
-        ...this.#wrongRetries(parts, plan),
+        ...foreignRetries(parts, plan).map((each) => ({ ...each, standing: 'foreign' as const })),
       ],
       passedOver: passedOver.filter((each) => !lostRetries.includes(each)),
       findings: this.#findings,
@@ -168,16 +166,6 @@ export class Verifier {
       texts.push(...waiting.hidden.map((text) => `an unknown number of ${text}`));
     }
     return texts;
-  }
-
-  #wrongRetries(
-    parts: ReadonlyMap<string, readonly QueuePart[]>,
-    plan: ImportPlan,
-  ): readonly PositionReport[] {
-    return [
-      ...this.#doomed.counts.map((each) => ({ ...each, standing: 'skips' as const })),
-      ...foreignRetries(parts, plan).map((each) => ({ ...each, standing: 'foreign' as const })),
-    ];
   }
 
   /** Starts from RocketMQ's offsets, not from the plan: what a group is owed there, and no queue here brings to it. */
@@ -251,16 +239,13 @@ export class Verifier {
 
   async #read(comparisons: ReadonlyMap<string, QueueComparison>, part: QueuePart): Promise<void> {
     const { min, next } = part.queue;
-    const isBelowLevel = (part.at.featureLevel ?? 0) < LEVEL_OF.purgeUndo;
     for (let at = min; at < next; ) {
       const page = await this.#options.here.read(part, at, next);
       for (const message of page.messages) {
         const from = importedFrom(part, message);
         if (from === null) continue;
         const key = keyOf(part.topic.topic, { source: from.source, queueId: from.sourceQueueId });
-        const comparison = comparisons.get(key);
-        await comparison?.take(part, message, from.sourceOffset);
-        if (isBelowLevel && comparison?.isOwedToPop(from.sourceOffset)) this.#doomed.add(message);
+        await comparisons.get(key)?.take(part, message, from.sourceOffset);
       }
       this.readCount += page.messages.length;
       at = page.next;

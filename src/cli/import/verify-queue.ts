@@ -16,7 +16,6 @@ import {
 import { isExportedBy, sourcePlaceOf } from '../../protocol/message/migration-marks.ts';
 import { type PlannedQueue, progressOf } from './plan.ts';
 import { requireUnderstood } from './readiness.ts';
-import { RETRY } from './retry-owners.ts';
 import { differenceOf } from './verify-contents.ts';
 
 /** `changed`: a consumer gets something else. `surplus`: here twice, out of order, or not at RocketMQ. */
@@ -183,12 +182,6 @@ export class QueueComparison {
       this.#scouted = decodeMessageRecords(records);
     }
     return this.#scouted.find(({ queueOffset }) => queueOffset === offset) ?? null;
-  }
-
-  /** Whether the offset is that of a retry which a POP consumer has yet to get. */
-  isOwedToPop(offset: number): boolean {
-    const { queue, retriesOf } = this.#facts;
-    return retriesOf !== null && queue.topic !== RETRY + retriesOf && offset >= this.#wantedFrom;
   }
 
   /** Must run after all queues of the topic here were read. */

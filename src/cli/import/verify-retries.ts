@@ -1,7 +1,5 @@
 /** What the comparison of queues cannot tell about retries: whether the right group gets them. */
 import { importsInto, type QueuePart } from '../../client/stored-queues.ts';
-import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
-import type { StoredMessage } from '../../protocol/message/message-record.ts';
 import { type ImportPlan, sourceOf } from './plan.ts';
 import { RETRY } from './retry-owners.ts';
 
@@ -9,22 +7,6 @@ export interface RetryCount {
   readonly group: string;
   readonly topic: string;
   readonly count: number;
-}
-
-/** Below feature level 5, a retry that is owed to POP consumers becomes a dead letter. */
-export class DoomedRetries {
-  readonly #counts = new Map<string, RetryCount>();
-
-  add({ properties, topic: retryTopic }: StoredMessage): void {
-    const group = retryTopic.slice(RETRY.length);
-    const topic = properties.get(MESSAGE_PROPERTY.retryTopic) ?? '';
-    const count = (this.#counts.get(`${group} ${topic}`)?.count ?? 0) + 1;
-    this.#counts.set(`${group} ${topic}`, { group, topic, count });
-  }
-
-  get counts(): readonly RetryCount[] {
-    return [...this.#counts.values()];
-  }
 }
 
 /** Retries here that are another group's. Versions up to 0.4.0 chose the group by the name of the topic alone. */

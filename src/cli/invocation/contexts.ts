@@ -80,7 +80,7 @@ export function contextNamed(world: World, name: string): Context {
   });
 }
 
-/** The stored form. Unused TLS and credentials fields are omitted, because earlier versions refuse unknown fields. */
+/** The stored form. Unused TLS and credentials fields are omitted. */
 export function contextFields(context: Context): object {
   const { kind, addresses, isProtected, tls, credentials } = context;
   const secured = tls === null ? {} : { tls: true, ca: tls.caPath };

@@ -200,7 +200,7 @@ function gapsOf(
     isUnconfirmed = true;
   };
   const onSilentGroup: OnSilentGroup = (brokerGroup, error) => {
-    // A group of an older version has answered. The command decides whether it can do without that part.
+    // The broker group has answered, and asking again cannot help before its upgrade.
     if (error.code === 'unsupported') throw error;
     const exit = errorReportOf(error, doing())?.exit ?? CLI_EXIT.failure;
     silentGroups.set(brokerGroup, { exit, why: error.message, isJoining: hasNoUsersYet(error) });

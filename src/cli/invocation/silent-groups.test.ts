@@ -103,16 +103,3 @@ test('a change that depends on a description is not made from a partial one', as
   equal(await terminal.run('topic', 'delete', 'orders', '--yes'), 6);
   deepEqual([...asked], ['identify', 'topicDescribe']);
 });
-
-test('a group that is too old to list members is not a silent one', async () => {
-  const policy = { maxAttempts: 17, fifo: false, createdAtMs: 0, retry: null };
-  const group = { group: 'x', ...policy, queues: [], deadLetterTopic: null, deadLetters: null };
-  const described = answered({ kind: 'group', group });
-  const details = answered({ kind: 'groupDetails', members: [], heads: [], silentNodes: [] });
-  const terminal = withSilentGroup(
-    ({ kind }) => (kind === 'groupDetails' ? details : described),
-    ({ kind }) => (kind === 'groupDetails' ? failed('unsupported', 'too old') : described),
-  );
-  equal(await terminal.run('group', 'describe', 'x'), 0);
-  match(terminal.stderr.text, /^members are not shown: .*too old/);
-});

@@ -1,5 +1,4 @@
 /** Results without some broker groups are shown, but prove no absence and never end with success. */
-import { BrokerError } from '../../protocol/broker-api.ts';
 import { CliError, LOST_HINT } from './cli-error.ts';
 import { CLI_EXIT } from './exit-codes.ts';
 import type { Invocation } from './invocation.ts';
@@ -11,21 +10,15 @@ export function noteAbsence({ note, silentGroups }: Invocation, text: string): v
 
 const UNASKED = 'not asked: --endpoints reaches one broker group; use --namesrv';
 
-/** The other broker groups of a cluster whose nodes were given by address. Empty if the nodes cannot tell. */
+/** The other broker groups of a cluster whose nodes were given by address. */
 export async function unaskedGroups({ client, signal }: Invocation): Promise<readonly string[]> {
   const { directory } = client();
   if (!directory.isFixed) return [];
-  try {
-    const { brokerGroups } = await client().askCatalogue({ kind: 'catalogueState' }, { signal });
-    const active = brokerGroups.filter(({ heir }) => heir === '');
-    if (active.length < 2) return [];
-    const { status } = await client().askCatalogue({ kind: 'status' }, { signal });
-    return active.map(({ brokerGroup }) => brokerGroup).filter((name) => name !== status.groupId);
-  } catch (error) {
-    // Versions before 0.3.0 have no catalogue.
-    if (error instanceof BrokerError && error.code === 'unsupported') return [];
-    throw error;
-  }
+  const { brokerGroups } = await client().askCatalogue({ kind: 'catalogueState' }, { signal });
+  const active = brokerGroups.filter(({ heir }) => heir === '');
+  if (active.length < 2) return [];
+  const { status } = await client().askCatalogue({ kind: 'status' }, { signal });
+  return active.map(({ brokerGroup }) => brokerGroup).filter((name) => name !== status.groupId);
 }
 
 /** Guards a search or a count, whose result is wrong without the other broker groups. The command then ends with an error. */

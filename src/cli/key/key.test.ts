@@ -22,7 +22,7 @@ const PATH = '/ops/access.key';
 const SERVERS = ['n0', 'n1', 'names'] as const;
 type Server = (typeof SERVERS)[number];
 
-async function openScene(t: TestContext, featureLevel = 6) {
+async function openScene(t: TestContext) {
   const rings = {
     n0: new KeyRing([OLD]),
     n1: new KeyRing([OLD]),
@@ -55,7 +55,7 @@ async function openScene(t: TestContext, featureLevel = 6) {
   terminal.cluster.answerAdmin = ({ request }, address) => {
     const nodeId = NodeId(address.slice(0, 2));
     const members = [{ ...aMembersReport().members[0]!, nodeId, raftAddress: `${nodeId}:10912` }];
-    const report = aMembersReport({ members, voters: [nodeId], answeredBy: nodeId, featureLevel });
+    const report = aMembersReport({ members, voters: [nodeId], answeredBy: nodeId });
     const health = { kind: 'health', health: aHealth(nodeId) } as const;
     return {
       kind: 'answer',
@@ -150,11 +150,8 @@ test('the old key stays while a secret is under it, or the archiver uses it', as
   match(terminal.stderr.text, /step 3 of 3/);
 });
 
-test('a rotation does not begin unasked, too early, or with the key of another cluster', async (t) => {
+test('a rotation does not begin unasked, or with the key of another cluster', async (t) => {
   const { rotate, state, terminal } = await openScene(t);
-  const early = await openScene(t, 5);
-  equal(await early.rotate('--yes'), 4);
-  match(early.terminal.stderr.text, /needs feature level 6/);
   equal(await rotate(), 2);
   equal(await rotate('--dry-run'), 0);
   state.isNameServerUp = false;

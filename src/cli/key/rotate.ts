@@ -1,7 +1,6 @@
 /** `mq-raft key rotate`: writes the key file of each step, and goes on when every server has taken it. */
 import { delay } from '../../io/pause.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
-import { LEVEL_OF } from '../../protocol/level-of.ts';
 import type { FileKey } from '../../protocol/security/key-file.ts';
 import { refusal } from '../cert/cluster-authority.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
@@ -88,15 +87,8 @@ export class KeyRotation {
       throw usageError('--endpoints reaches only one broker group', 'give --namesrv');
   }
 
-  /** An older server would take the list of keys for one key, at its next start. */
   #requireReady({ seen, members, nameServers }: KeyHolders, { id }: FileKey): void {
     requireAllGroups(seen);
-    const early = seen.groups.find(({ report }) => report.featureLevel < LEVEL_OF.keyRotation);
-    if (early !== undefined)
-      throw refusal(
-        `key rotate needs feature level ${LEVEL_OF.keyRotation}, and ${early.name} has ${early.report.featureLevel}`,
-        'finish the upgrade: see `mq-raft features`',
-      );
     const silent = nameServers.find(({ said }) => 'why' in said);
     if (silent !== undefined && 'why' in silent.said)
       throw refusal(

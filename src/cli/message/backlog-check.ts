@@ -1,6 +1,5 @@
 /** Whether messages wait for a consumer group. An empty receive proves nothing: it skips a broker group that is slow. */
 import { partsOf } from '../../client/every-group.ts';
-import { BrokerError } from '../../protocol/broker-api.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { requireWholeCluster } from '../invocation/silent-groups.ts';
 
@@ -21,16 +20,8 @@ export async function waitingFor(
   const client = invocation.client();
   const ask = async (brokerGroup: string) => {
     const request = { kind: 'queueProgress', group, topic } as const;
-    try {
-      const { queues } = await client.askGroup(brokerGroup, request, { signal });
-      return { brokerGroup, queues };
-    } catch (error) {
-      // Version 0.1.0 lacks the request.
-      if (error instanceof BrokerError && error.code === 'unsupported') {
-        return { brokerGroup, queues: [] };
-      }
-      throw error;
-    }
+    const { queues } = await client.askGroup(brokerGroup, request, { signal });
+    return { brokerGroup, queues };
   };
   const parts = await partsOf(await client.directory.names(), ask, viewing.onSilentGroup);
   await requireWholeCluster(invocation);

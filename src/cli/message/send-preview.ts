@@ -77,21 +77,16 @@ class SendChecks {
     if (refusal) this.#refuse(refusal);
   }
 
-  /** @returns null if the brokers are too old, or there are none: scripts use the command to count */
+  /** @returns null if there are no brokers: scripts use the command to count */
   async #ask(messages: readonly OutgoingMessage[]) {
     const { client, note, signal } = this.#invocation;
     const via = await new ClusterSender(this.#invocation).groupFor(this.#topic, '');
     try {
       return await client().checkSends(this.#topic, messages, { signal, ...(via && { via }) });
     } catch (error) {
-      const isOld = error instanceof BrokerError && error.code === 'unsupported';
-      if (!isOld && !(error instanceof NoNodesKnown)) throw error;
+      if (!(error instanceof NoNodesKnown)) throw error;
       this.#onlyCounts = true;
-      note(
-        isOld
-          ? 'brokers before 0.6.0 cannot say whether they would take the messages'
-          : 'no node was found, so the messages are only counted',
-      );
+      note('no node was found, so the messages are only counted');
       return null;
     }
   }

@@ -6,7 +6,8 @@ import type { BrokerReply, BrokerRequest } from '../../protocol/broker-api.ts';
 
 function receiving(duplicate = false) {
   return (request: BrokerRequest): BrokerReply => {
-    if (request.kind === 'sendCheck') return failed('unsupported', 'too old');
+    if (request.kind === 'sendCheck')
+      return answered({ kind: 'sendChecked', digests: request.messages.map(() => '') });
     if (request.kind !== 'send') return failed('topicNotFound', 'not a send');
     const receipts = request.messages.map(({ messageId }) => ({
       messageId,
@@ -321,7 +322,7 @@ test('input that cannot be decoded is refused instead of being sent changed', as
   }
 });
 
-test('--files sends a message for each file, and with older brokers --dry-run only counts them', async () => {
+test('--files sends a message for each file, and --dry-run counts them', async () => {
   const inputs = { a: Buffer.from('1\n2'), b: Buffer.from('3') };
   deepEqual((await sentBytewise(inputs, '--files', 'a', 'b')).bodies, ['1\n2', '3']);
   const { bodies, told } = await sentBytewise(
@@ -334,7 +335,7 @@ test('--files sends a message for each file, and with older brokers --dry-run on
     '--dry-run',
   );
   deepEqual(bodies, []);
-  match(told, /^would send 3 messages to orders.*\nbrokers before 0.6.0 cannot say/);
+  match(told, /^would send 3 messages to orders/);
 });
 
 test('--each json refuses what would be sent as another message', async () => {

@@ -2,7 +2,6 @@
 
 import type { SitesStatus } from '../../client/sites-status.ts';
 import { covers, survivalPhrase } from '../../protocol/admin/survival.ts';
-import { LEVEL_OF } from '../../protocol/level-of.ts';
 import {
   isLocated,
   liftPhrase,
@@ -24,11 +23,12 @@ export function sitesLines(
   const lines = (label: string, text: string) =>
     labelled(`  ${label}`, printable(text), LABEL_AT, columns);
   const declared = policyPhrase(sites.policy)?.message ?? '';
-  const unrecorded = `no location is recorded yet; that needs feature level ${LEVEL_OF.sites}`;
   return [
     ...lines(
       'sites',
-      sites.members.some(isLocated) ? survivalPhrase(sites.survival).message : unrecorded,
+      sites.members.some(isLocated)
+        ? survivalPhrase(sites.survival).message
+        : 'no location is recorded yet',
     ),
     ...(declared === '' ? [] : lines('declared', declared)),
     ...siteErrorsOf(sites, group).flatMap(([label, text]) =>

@@ -107,7 +107,7 @@ async function createTopic(
   const { created, topic } =
     Object.keys(settings).length === 0
       ? {
-          // The sequence of requests that 0.1.0 understands.
+          // The raft port takes these from any machine by default, unlike `topicChange` (ADR-12).
           created: await client.topicPut(name, queueCount, { signal }),
           topic: await client.topicDescribe(name, { signal }),
         }

@@ -173,7 +173,7 @@ async function setTopic(
   if (options.dryRun === true) return previewSettings(invocation, name, settings);
   const client = invocation.client();
   const change = { topic: name, mayCreate: false, messageTypes: [], ...settings };
-  // 0.1.0 understands only a request that sets the minimum retention alone.
+  // The raft port takes `topicSet` from any machine by default, unlike `topicChange` (ADR-12).
   const topic =
     givenCount === 1 && settings.minRetentionMs !== undefined
       ? await client.topicSet(name, settings.minRetentionMs, { signal })

@@ -4,9 +4,6 @@ import type { Command } from 'commander';
 import { encodingOf } from '../../base/text-encoding.ts';
 import { accessReports } from '../../client/access-reports.ts';
 import { nodeLabel } from '../../client/every-node.ts';
-import { delay } from '../../io/pause.ts';
-import { BrokerError } from '../../protocol/broker-error.ts';
-import { hasReason } from '../../protocol/failures/reasons.ts';
 import {
   TOKEN_VALIDITY_MS_DEFAULT,
   TOKEN_VALIDITY_MS_MAX,
@@ -188,7 +185,7 @@ async function changeSecret(
         : `replace the secret of user ${user} and ${options.keepOld === undefined ? 'revoke its tokens' : 'keep the old one for a time'}`,
     );
   }
-  const changed = await onceSupported(invocation, () => client.userChange(request, { signal }));
+  const changed = await client.userChange(request, { signal });
   if (output === 'json') {
     const shown = made === null ? {} : { secret: made };
     invocation.print(jsonLine({ kind: 'user', ...shown, user: userFields(changed) }));
@@ -197,24 +194,6 @@ async function changeSecret(
   printUser(invocation, changed);
   if (made !== null) invocation.print(`secret: ${made}\n`);
   return CLI_EXIT.ok;
-}
-
-const LEVEL_POLL_INTERVAL_MS = 250;
-
-/** A new group raises its feature level just after its first election: an explicit --timeout waits for that. */
-async function onceSupported<T>(invocation: Invocation, ask: () => Promise<T>): Promise<T> {
-  const { environment, hasTimeout, signal, timeoutMs } = invocation;
-  const { clock } = environment;
-  const deadlineAtMs = clock.monotonicMs() + (hasTimeout ? timeoutMs : 0);
-  for (;;) {
-    try {
-      return await ask();
-    } catch (error) {
-      const isTooEarly = error instanceof BrokerError && hasReason(error, 'featureLevel');
-      if (!isTooEarly || clock.monotonicMs() >= deadlineAtMs) throw error;
-    }
-    await delay(clock, LEVEL_POLL_INTERVAL_MS, signal);
-  }
 }
 
 async function change(

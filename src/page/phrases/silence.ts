@@ -3,7 +3,6 @@ import type { SILENCE } from '../../protocol/phrases/silence.ts';
 
 export const silenceZh: Readonly<Record<keyof typeof SILENCE, string>> = {
   withErrorCode: '<cause>（{code}）',
-  noAdministration: '其版本不支持管理操作',
   leadsNoMore: '它不是任期 {term} 的 Leader',
   noNodeAsked: '没有询问任何节点',
   answeredOtherwise: '应答不符合预期',

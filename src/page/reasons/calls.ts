@@ -22,7 +22,6 @@ export const callsZh: Readonly<Record<keyof typeof CALLS, string>> = {
   featureLevel: '该组尚未提升功能级别。`mq-raft cluster features` 会列出仍在运行旧版本的节点。',
   secondSiteMissing: '缺少第二个站点，无法提交：<why>',
   leaderTooOld: '节点“{leader}”是 Leader，但其 mq-raft 版本不支持“{request}”。请升级该节点。',
-  leaderWithoutSql: '节点“{leader}”是 Leader，但其 mq-raft 版本不支持 SQL 过滤。请升级该节点。',
   noNodesKnown: '没有找到节点：<why>',
   outcomeUnknown: '{request}：没有得到应答，无法确定是否已生效：请先查看再重试。',
   noAnswer: '尝试 {attemptCount} 次后，{request} 仍未在 {timeoutMs} 毫秒内得到应答',

@@ -56,7 +56,7 @@ export const changed = answer('changed', 22, {
   progress: field(7, orNull(message(catchupReport))),
   /** Set for `add` and `replace`, until the new process has joined. */
   ticket: field(8, orNull(message(ticket))),
-  /** The reason code of `sentence`; absent from older versions. */
+  /** The reason code of `sentence`. */
   reason: field(9, failureReason),
 });
 

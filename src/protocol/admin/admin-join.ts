@@ -84,7 +84,6 @@ export const join = defineRequest('join', 40, {
     groupId: field(6, text),
     /** null: not known. */
     diskFreeBytes: field(7, diskFree),
-    /** Absent from older versions. */
     security: field(9, optional(message(securityReport))),
     /** The new node's region and zone settings, if it has them. */
     region: field(10, optional(text)),

@@ -68,7 +68,7 @@ const step = {
   quorums: field(4, list(quorum)),
   /** The bytes that a `catchUp` step must copy, if known. */
   bytes: field(5, orNull(u64)),
-  /** The reason code of `sentence`; absent from older versions. */
+  /** The reason code of `sentence`. */
   reason: field(6, failureReason),
 };
 
@@ -185,7 +185,7 @@ export const checkFields = {
   limit: field(5, text),
   /** What the operator can do; empty if nothing is needed. */
   remedy: field(6, text),
-  /** The reason codes of the three texts; absent from older versions. */
+  /** The reason codes of the three texts. */
   observedReason: field(7, failureReason),
   limitReason: field(8, failureReason),
   remedyReason: field(9, failureReason),

@@ -152,24 +152,21 @@ export const nodeHealth = {
   refused: field(23, text),
   /** The node's configured failure domain; empty if none is set. */
   zone: field(24, text),
-  /** How often this directory has been opened; 0 from older versions. */
+  /** How often this directory has been opened. */
   bootCount: field(25, u64),
-  /** null from older versions. */
   departure: field(26, orNull(message(departure))),
   /** What other machines can do without credentials; the same field as in a node's status. */
   exposure: field(27, optional(text)),
   exposureReason: field(29, failureReason),
-  /** The node's wall clock, without any jump that it has not accepted yet; absent from older versions. */
+  /** The node's wall clock, without any jump that it has not accepted yet. */
   steadyMs: field(28, optional(u64)),
-  /** Absent from older versions. */
   security: field(35, optional(message(securityReport))),
   /** The same field as `nameConflict` in a node's status. */
   nameConflict: field(40, optional(message(nameConflict))),
   /** The node's configured region; absent if none is set. */
   region: field(50, optional(text)),
-  /** The node's values of the settings that the cluster has not recorded; absent from older versions. */
+  /** The node's values of the settings that the cluster has not recorded. */
   unrecorded: field(80, optional(message({ settings: field(1, list(settingRow)) }))),
-  /** Absent from older versions. */
   nameServers: field(81, optional(message({ all: field(1, list(knownNameServer)) }))),
 };
 
@@ -193,7 +190,7 @@ export const checkReport = {
   members: field(2, list(memberHealth)),
   /** These checks travel separately, because older programs refuse a report with checks that they do not know. */
   consumerChecks: field(3, list(checkFields)),
-  /** Separate for the same reason; absent from older versions. */
+  /** Separate for the same reason. */
   securityCheck: field(8, optional(message(checkFields))),
   /** Separate for the same reason; absent if no member has `tls-cert`. */
   certificateCheck: field(31, optional(message(checkFields))),
@@ -201,9 +198,9 @@ export const checkReport = {
   keyCheck: field(110, optional(message(checkFields))),
   /** Separate for the same reason; absent if there is nothing to report. */
   history: field(9, optional(message({ checks: field(1, list(checkFields)) }))),
-  /** Separate for the same reason; absent from older versions. */
+  /** Separate for the same reason. */
   capacity: field(12, optional(message({ checks: field(1, list(checkFields)) }))),
-  /** Separate for the same reason; absent from older versions. */
+  /** Separate for the same reason. */
   retention: field(70, optional(message({ checks: field(1, list(checkFields)) }))),
   /** Separate for the same reason; absent if the members agree. */
   settingsCheck: field(80, optional(message(checkFields))),

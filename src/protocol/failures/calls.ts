@@ -46,10 +46,6 @@ export const CALLS = {
     'unsupported',
     'Node "{leader}" leads, and its version of mq-raft does not know "{request}". Upgrade that node.',
   ],
-  leaderWithoutSql: [
-    'unsupported',
-    'Node "{leader}" leads, and its version of mq-raft does not know SQL filters. Upgrade that node.',
-  ],
   noNodesKnown: ['timeout', '{why}'],
   outcomeUnknown: [
     'timeout',

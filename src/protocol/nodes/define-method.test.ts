@@ -1,4 +1,4 @@
-/** The declarations against protobufjs on the published schemas, which is how 0.1.0 and 0.2.0 read and write. */
+/** The declarations against protobufjs on the published schemas. */
 import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -44,13 +44,12 @@ const fileValue = { ...applied, logStart: { index: 60, offset: 8192 }, sha256: '
 const headerCrc = 0xfedc_ba98;
 const offers: Sample[] = [
   [
-    { caller, term: 6, snapshot: file, base: { desc, headerCrc }, mayReadAhead: true },
+    { caller, term: 6, snapshot: file, base: { desc, headerCrc } },
     {
       caller,
       term: 6,
       snapshot: fileValue,
       base: { desc: descValue, headerCrc },
-      mayReadAhead: true,
     },
   ],
   [
@@ -60,7 +59,6 @@ const offers: Sample[] = [
       term: 6,
       snapshot: fileValue,
       base: { desc: null, headerCrc: 0 },
-      mayReadAhead: undefined,
     },
   ],
 ];
@@ -103,6 +101,7 @@ const classic = {
 const registration = {
   ...broker,
   claimsLeadership: true,
+  standing: 'new',
   addresses,
   topics: ['a', 'b'],
   topicsVersion: 9,
@@ -247,7 +246,6 @@ const SAMPLES: Record<string, readonly [requests: Sample[], responses: Sample[]]
         {
           ...registration,
           classic: undefined,
-          standing: undefined,
           roster: undefined,
           revoked: undefined,
         },

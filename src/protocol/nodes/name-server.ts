@@ -1,7 +1,7 @@
 /** What brokers register with a name server, and the routes that it returns. */
 import { unreachable } from '../../base/assert.ts';
 import { NODE_ID, NodeId, Term } from '../../base/units.ts';
-import { listOf, optional, term } from '../requests/call-fields.ts';
+import { listOf, optional, term, word } from '../requests/call-fields.ts';
 import { FINGERPRINT, REVOKED_CERTIFICATES_MAX } from '../requests/certificates.ts';
 import {
   type FieldType,
@@ -114,16 +114,6 @@ const nodeId: FieldType<NodeId> = {
   read: (reader) => checkedNodeId(reader.text()),
 };
 
-/** An unknown word counts as absent. */
-const standing: FieldType<Standing | undefined> = {
-  ...optional(text),
-  absent: undefined,
-  read: (reader) => {
-    const value = reader.text();
-    return STANDINGS.find((known) => known === value);
-  },
-};
-
 /** Empty where the node does not listen. */
 const presentAddresses = wireMessage({
   raft: field(1, text),
@@ -203,8 +193,7 @@ const registration = wireMessage({
   sequence: field(10, u64),
   /** Absent: the node serves no clients of RocketMQ 4. */
   classic: field(11, optional(classicPort)),
-  /** Absent: a broker before 0.3.0. */
-  standing: field(12, standing),
+  standing: field(12, word(STANDINGS, 'new')),
   /** Absent if the node knows of no other group or history. */
   roster: field(20, optional(roster)),
   /** The fingerprints of the cluster's revoked certificates; absent if there are none. */
@@ -254,8 +243,7 @@ function replyOf(outcome: RegisterOutcome): RegisterReply {
     case 'superseded':
       return { laterIncarnation: outcome.incarnation, otherClusters: [] };
     case 'lost':
-      // A broker that does not know the flag stops as after a failover.
-      return { isLost: true, laterIncarnation: 1, otherClusters: [] };
+      return { isLost: true, otherClusters: [] };
     case 'stale':
       return { sequenceSeen: outcome.sequenceSeen, otherClusters: [] };
     default:

@@ -18,7 +18,7 @@ function signRegistration(key: Uint8Array, request: Registration | Unregistratio
   return createHmac('sha256', key).update(JSON.stringify(covered)).digest('hex');
 }
 
-/** The signatures by header name. The roster has its own signature, because older name servers do not see that field. */
+/** The signatures by header name. The roster has its own, which covers the first. */
 export function signaturesOf(
   key: Uint8Array,
   request: Registration | Unregistration,

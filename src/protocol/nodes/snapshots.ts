@@ -1,13 +1,12 @@
 /** How replicas transfer snapshots of derived state. Chunks carry their own checksums (docs/format/snapshot.md). */
 import type { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
 import type { SnapshotDesc } from '../../raft/entry.ts';
-import { body, optional, term } from '../requests/call-fields.ts';
+import { body, term } from '../requests/call-fields.ts';
 import {
   digest,
   type FieldType,
   field,
   fixed32,
-  flag,
   logIndex,
   physicalOffset,
   u32,
@@ -91,8 +90,7 @@ const offer = wireMessage({
   snapshot: field(3, snapshotFile),
   /** The base of the caller's log. */
   base: field(4, logBase),
-  /** Version 0.2.0 omits this field. That version exits if two concurrent reads find its file damaged. */
-  mayReadAhead: field(5, optional(flag)),
+  // Field 5 is reserved.
 });
 
 const read = wireMessage({

@@ -1,7 +1,6 @@
 /** Phrases for why a node gave no answer. phrases.ts explains the form. */
 export const SILENCE = {
   withErrorCode: '<cause> ({code})',
-  noAdministration: 'its version does not support administration',
   leadsNoMore: 'it does not lead term {term}',
   noNodeAsked: 'no node was asked',
   answeredOtherwise: 'it sent an unexpected response',

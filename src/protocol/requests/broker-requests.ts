@@ -52,7 +52,7 @@ import { identify } from './item-ids.ts';
 import { groupLags, lagHistory } from './lag.ts';
 import { liteLost, liteSync } from './lite.ts';
 import { LOST_GROUP_REQUESTS } from './lost-groups.ts';
-import { frontRelays, leaderStanding } from './machines.ts';
+import { leaderStanding } from './machines.ts';
 import { messageSearch } from './message-search.ts';
 import { messageTrace } from './message-trace.ts';
 import { messageBrowse, messageFind } from './message-views.ts';
@@ -62,7 +62,7 @@ import { keyHolders } from './once-keys.ts';
 import { retentionOutlook } from './outlook.ts';
 import { clientList, topicRates, trafficHistory } from './page-activity.ts';
 import { queueAdopt, queueSeal } from './placement.ts';
-import { recall, receiptHeard, send, sendCheck, sendDrafts, sendEach } from './produce.ts';
+import { recall, receiptHeard, send, sendCheck, sendDrafts } from './produce.ts';
 import {
   formerQueues,
   membersReport,
@@ -82,7 +82,7 @@ import { lostCopies, lostReconciled, lostResend, termHistory } from './reconcile
 import { historyPut, outboundRepeat, spanList } from './rejoin.ts';
 import { reply } from './reply.ts';
 import type { RequestTraits } from './request-traits.ts';
-import { copySource, retryReaders, retryRedeliver } from './retries.ts';
+import { copySource, retryReaders } from './retries.ts';
 import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
 import { settingList, settingPut } from './settings.ts';
@@ -108,7 +108,6 @@ import { groupPrune, groupUsages } from './unused-groups.ts';
 
 const REQUESTS = [
   send,
-  sendEach,
   sendDrafts,
   sendCheck,
   receiptHeard,
@@ -161,7 +160,6 @@ const REQUESTS = [
   orderConcede,
   outboundPass,
   retryReaders,
-  retryRedeliver,
   copySource,
   groupProducers,
   groupTransactionCheck,
@@ -221,7 +219,6 @@ const REQUESTS = [
   topicRates,
   clientList,
   nodeConsumers,
-  frontRelays,
   leaderStanding,
   groupDetails,
   activity,
@@ -281,7 +278,7 @@ const envelope = {
   caller: field(6, optional(message({ brokerGroup: field(1, text), history: field(2, text) }))),
   /** The leader refuses the call if one of these users has since lost a right (broker/cluster/rule-versions.ts). */
   authorizedUsers: field(7, optional(list(authorizedUser))),
-  /** The forwarding node has routed the request as if this topic were spread. Older versions ignore it. */
+  /** The forwarding node has routed the request as if this topic were spread. */
   spreadTopic: field(8, optional(text)),
 };
 

@@ -187,7 +187,7 @@ export const properties: FieldType<Readonly<Record<string, string>>> = {
   },
 };
 
-/** See ../failure-reason.ts. Older versions skip it. */
+/** See ../failure-reason.ts. */
 export const failureReason = optional(
   message({ code: field(1, text), values: field(2, properties) }),
 );

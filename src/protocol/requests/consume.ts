@@ -93,8 +93,7 @@ export const receive = defineRequest('receive', 11, {
     waitMs: field(7, u32),
     clientId: field(8, text),
     attemptId: field(9, text),
-    /** Boot id of the node that hands the answer to the client. Used below feature level 5. */
-    relay: field(10, optional(text)),
+    // Field 10 is reserved.
     /** Whether the consumer wants lite topics. Absent: the leader checks whether it subscribes to any. */
     isLite: field(12, optional(flag)),
     /** At most one message of each queue, and none while another of that queue is in flight. */

@@ -58,7 +58,6 @@ export const group = {
       }),
     ),
   ),
-  /** This field and the next are null from older versions. */
   deadLetterTopic: field(7, orNull(text)),
   deadLetters: field(8, orNull(message(deadLetterCounts))),
   /** Each lite topic has at most one subscriber in the group. */

@@ -106,7 +106,7 @@ export const exportSurvey = defineRequest('exportSurvey', 2011, {
     run: field(5, orNull(message(run))),
     topics: field(6, list(topic)),
     hasMore: field(7, flag),
-    /** Absent before version 0.5.0. */
+    /** Only the commands of 0.6.0 read it. */
     featureLevel: field(8, optional(u32)),
   }),
   routeBy: 'namedGroup',

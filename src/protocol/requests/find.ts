@@ -58,9 +58,9 @@ export const findByPlace = defineRequest('findByPlace', 68, {
   fields: {
     physicalOffset: field(1, physicalOffset),
     groupNumber: field(2, groupNumber, { since: 3 }),
-    /** Finds only a held message, and leaves out its body. Older versions find none. */
+    /** Finds only a held message, and leaves out its body. */
     isHeld: field(3, optional(flag)),
-    /** Also finds a message that still waits for its time or its transaction. Older versions ignore it. */
+    /** Also finds a message that still waits for its time or its transaction. */
     withWaiting: field(4, optional(flag)),
     ...followerOption,
   },

@@ -4,7 +4,7 @@ import { field, flag, type ValueOf } from '../wire/record-fields.ts';
 import { optional } from './call-fields.ts';
 import { existedInAny } from './route-by.ts';
 
-/** The request leaves the other broker groups unchanged, as in RocketMQ. Older versions change the catalogue. */
+/** The request leaves the other broker groups unchanged, as in RocketMQ. */
 export const isForThisGroup = field(40, optional(flag));
 
 export const deleted = {

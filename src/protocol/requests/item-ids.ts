@@ -1,6 +1,6 @@
 /**
  * A name can outlive its topic or consumer group, so a request that removes or repositions something also carries ids
- * (ADR-32). Older versions ignore them, and act by the name.
+ * (ADR-32).
  */
 import { LEVEL_OF } from '../level-of.ts';
 import { onGroup, onTopic } from '../security/access.ts';

@@ -3,16 +3,6 @@ import { field, flag, list, nodeId, text, type ValueOf } from '../wire/record-fi
 import { listOf } from './call-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
 
-/** Obsolete: a leader of 0.3.0 or 0.4.0 asks which front processes serve at a node. */
-export const frontRelays = defineRequest('frontRelays', 1060, {
-  needs: 'operator',
-  since: 3,
-  answeredBy: 'askedNode',
-  fields: {},
-  answer: answer('frontRelays', 1060, { relays: field(1, listOf(text)) }),
-  routeBy: 'askedGroup',
-});
-
 const standing = {
   /** The host in the leader's raft address. */
   machine: field(1, text),

@@ -16,16 +16,15 @@ export const idsKnown = defineRequest('idsKnown', 1012, {
   fields: {
     ...ofTopic,
     queueIds: field(3, listOf(u32)),
-    /** 0.3.0 sends these in place of `ids`. Each process hashes with its own secret, so only their number means anything. */
-    idHashes: field(4, listOf(u32)),
-    ids: field(5, optional(listOf(text))),
+    // Field 4 is reserved.
+    ids: field(5, listOf(text)),
   },
   answer: answer('idsKnown', 1012, {
-    /** Positions in `ids` or `idHashes`. */
+    /** Positions in `ids`. */
     known: field(1, listOf(u32)),
     /** Broker groups from which the asked one took over one of the queues within the window. */
     earlier: field(2, listOf(text)),
-    /** 0.3.0 does not read `ids`, so its `known` proves nothing. */
+    /** Always set: without it, 0.6.0 distrusts `known` and asks about every send. */
     hasReadIds: field(3, optional(flag)),
   }),
   routeBy: 'namedGroup',

@@ -29,8 +29,7 @@ const holder = {
   tries: field(24, listOf(text)),
   /** The transaction id for a transactional repeat, if `recallHandle` is absent. */
   transactionId: field(25, optional(text)),
-  /** Absent in the answers of 0.5.0, and in those to its larger questions. */
-  head: field(26, optional(message(head))),
+  head: field(26, message(head)),
 };
 
 export const keyHolders = defineRequest('keyHolders', 2066, {

@@ -9,7 +9,6 @@ import {
   flag,
   list,
   message,
-  nodeId,
   physicalOffset,
   queueOffset,
   text,
@@ -20,7 +19,7 @@ import {
 } from '../wire/record-fields.ts';
 import { body, elsewhere, failureReason, listOf, optional, word } from './call-fields.ts';
 import { contents } from './contents.ts';
-import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
+import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import type { TopicRouting } from './route-by.ts';
 
 export const receipt = {
@@ -62,7 +61,7 @@ const outcome = {
 
 const sendFields = {
   messages: field(1, list(contents)),
-  /** Identifies the sender for de-duplication. Absent from the command line and from old nodes. */
+  /** Identifies the sender for de-duplication. Absent from the command line. */
   clientId: field(2, optional(text)),
   /** The queue that the producer chose. Absent: any. */
   queueId: field(10, optional(u32), { since: 2 }),
@@ -144,29 +143,15 @@ export const send = defineRequest('send', 10, {
   traceAs: ({ messages }) => ({ operation: 'store', messages }),
 });
 
-/** Sends that reached a node in the same turn. Each is decided as if it came alone. */
-export const sendEach = defineRequest('sendEach', 26, {
-  stream: 'writes',
-  needs: ({ sends }) => publishes(sends.flatMap(({ messages }) => messages)),
-  since: 2,
-  fields: { sends: field(1, list(sendFields)) },
-  answer: answer('sentEach', 26, {
-    outcomes: field(1, list(outcome)),
-  }),
-  routeBy: 'askedGroup',
-  nameHandles: (sent, name) => ({
-    ...sent,
-    outcomes: sent.outcomes.map((each) => withNamedHandles(each, name)),
-  }),
-});
-
 /**
- * Sends as records without a place (message-draft.ts). Each of `sends` has an outcome, and `receipts` is empty. A lone
- * one is routed as `send` is, and its refusal is the failure of the call.
+ * Sends as records without a place (message-draft.ts). Each is decided as if it came alone.
  *
- * Without `sends`, each draft is a plain message; below level 5, a classic one. Each message of a new send gets a receipt.
+ * Each of `sends` has an outcome, and `receipts` is empty. A lone one is routed as `send` is, and its refusal is the
+ * failure of the call.
+ *
+ * Without `sends`, each draft is a plain message. Each message of a new send gets a receipt.
  * A send with a duplicate, or a refused one, is declined there and has an outcome. A send has neither if this broker group
- * lacks its topic, or if the leader runs 0.2.0. The caller then sends it again with `sends`, which may create the topic.
+ * lacks its topic. The caller then sends it again with `sends`, which may create the topic.
  */
 export const sendDrafts = defineRequest('sendDrafts', 27, {
   stream: 'writes',
@@ -240,8 +225,7 @@ export const receiptHeard = defineRequest('receiptHeard', 28, {
     claimedFrom: field(4, optional(text)),
     /** How long that send has been in the cluster. */
     waitedMs: field(5, optional(u32)),
-    /** Only 0.3.0 writes and reads this field. */
-    entryNode: field(6, optional(nodeId)),
+    // Field 6 is reserved.
     /** Asks for proof instead: the receipt counts as heard unless a node took this send and wrote no OK for it. */
     firstSend: field(7, optional(text), { since: 4 }),
     /** The leader asks before it decides. Nothing is recorded, and `isHeard` is set only if a node knows it. */
@@ -272,4 +256,4 @@ export type SendDraftsRequest = RequestOf<typeof sendDrafts>;
 export type DraftedSend = ValueOf<typeof draftedSend>;
 /** A send that is not a request of its own. */
 export type Send = ValueOf<typeof sendFields>;
-export type SendOutcome = AnswerOf<typeof sendEach>['outcomes'][number];
+export type SendOutcome = ValueOf<typeof outcome>;

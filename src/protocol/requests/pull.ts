@@ -59,29 +59,29 @@ export const pull = defineRequest('pull', 60, {
     epoch: field(10, optional(u32), { since: 3 }),
     /** The chain of spans has been checked, and leads the member to this offset. */
     isSettled: field(11, optional(flag), { since: 3 }),
-    /** The consumer's zone, if its client tells one. Older versions ignore it. */
+    /** The consumer's zone, if its client tells one. */
     zone: field(12, optional(text)),
     /** With `broadcaster`: the member begins the queue with this pull, and skips nothing that it is owed. */
     isFirst: field(17, optional(flag)),
-    /** Client id of a member that does not broadcast, if it is known. Older versions ignore it. */
+    /** Client id of a member that does not broadcast, if it is known. */
     member: field(18, optional(text)),
     /** The address of a classic client, which may pull before a heartbeat has reported its id. */
     connection: field(19, optional(text)),
-    /** The node that routes the pull can check the member's epochs in all spans. Older versions ignore it. */
+    /** The node that routes the pull can check the member's epochs in all spans. */
     checksChain: field(20, optional(flag)),
-    /** With `epoch`: the fixed topic by whose spans the pull was routed. Older versions ignore it. */
+    /** With `epoch`: the fixed topic by whose spans the pull was routed. */
     topicId: field(21, optional(text)),
-    /** With `broadcaster`: the `topicNumber` of the `offsetGet` that checked this offset. Older versions ignore it. */
+    /** With `broadcaster`: the `topicNumber` of the `offsetGet` that checked this offset. */
     checkedTopicNumber: field(22, optional(u32)),
-    /** The member begins the queue on its connection, at an offset that it has sought. Older versions ignore it. */
+    /** The member begins the queue on its connection, at an offset that it has sought. */
     isSeeking: field(23, optional(flag)),
-    /** The offset is from the member's earlier requests, and is no checkpoint. Older versions ignore it. */
+    /** The offset is from the member's earlier requests, and is no checkpoint. */
     isResuming: field(24, optional(flag)),
-    /** The filter may be outdated for all but this many messages from the offset on. Older versions ignore it. */
+    /** The filter may be outdated for all but this many messages from the offset on. */
     knownCount: field(25, optional(u32)),
-    /** With `broadcaster`: whether it was `moved` on its connection, and so has read its file. Older versions omit it. */
+    /** With `broadcaster`: whether it was `moved` on its connection, and so has read its file. */
     hasShownFile: field(26, optional(flag)),
-    /** With `topicNumber`: the `epoch` of the same answer. Older versions ignore it. */
+    /** With `topicNumber`: the `epoch` of the same answer. */
     answeredEpoch: field(27, optional(u32)),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
@@ -104,7 +104,7 @@ export const pull = defineRequest('pull', 60, {
     nextBrokerGroup: field(10, optional(text)),
     /** For a fixed queue: the number of the broker group that the records are from. */
     groupNumber: field(11, optional(u32)),
-    /** For a `broadcaster` in a fixed queue: the span that answered. Older versions omit it. */
+    /** For a `broadcaster` in a fixed queue: the span that answered. */
     epoch: field(12, optional(u32)),
     ...unconfirmedMark,
   }),
@@ -145,11 +145,11 @@ export const offsetGet = defineRequest('offsetGet', 61, {
     broadcaster: field(5, optional(text)),
     /** `owedFromMs` has to be that of the whole cluster. The request is refused while a broker group is silent. */
     asksAllGroups: field(6, optional(flag)),
-    /** A gRPC member's name, as in a pull. Older versions ignore it. */
+    /** A gRPC member's name, as in a pull. */
     member: field(18, optional(text)),
-    /** A broadcasting member begins at this offset, which it may have from its file. Older versions ignore it. */
+    /** A broadcasting member begins at this offset, which it may have from its file. */
     fileOffset: field(19, optional(shownOffset)),
-    /** With `fileOffset`: it is from the file, and the member is being sent back from it. Older versions ignore it. */
+    /** With `fileOffset`: it is from the file, and the member is being sent back from it. */
     isFileStale: field(20, optional(flag)),
   },
   answer: answer('offsetOfGroup', 61, {
@@ -177,7 +177,7 @@ export const offsetPut = defineRequest('offsetPut', 62, {
     /** The member's client id, as in a pull. Absent for a tool. */
     member: field(18, optional(text)),
     connection: field(19, optional(text)),
-    /** The caller is a member, although its id may be unknown. Older versions ignore it. */
+    /** The caller is a member, although its id may be unknown. */
     isFromMember: field(20, optional(flag)),
   },
   answer: answer('offsetKept', 62, {
@@ -276,7 +276,7 @@ export const formerQueues = defineRequest('formerQueues', 1073, {
     topicId: field(3, text),
     /** The reader whose `sinceMs` is wanted: a broadcasting member, or empty for a clustering group. */
     clientId: field(4, optional(text)),
-    /** A member begins in the span with this epoch of a fixed queue, and so passes the earlier ones. Older versions ignore it. */
+    /** A member begins in the span with this epoch of a fixed queue, and so passes the earlier ones. */
     beginsAt: field(5, optional(message({ queueId: field(1, u32), epoch: field(2, u32) }))),
   },
   answer: answer('formerQueues', 1073, {
@@ -286,7 +286,7 @@ export const formerQueues = defineRequest('formerQueues', 1073, {
     isRewound: field(3, optional(flag)),
     /** The consumer group began in a deleted topic of this name, so a member may have a position in any queue. */
     isOlder: field(4, optional(flag)),
-    /** No consumer is still to come with a position that a restore of this broker group has lost. Older versions do not tell. */
+    /** No consumer is still to come with a position that a restore of this broker group has lost. */
     isWhole: field(5, optional(flag)),
   }),
   routeBy: 'namedGroup',
@@ -311,7 +311,7 @@ export const sendBack = defineRequest('sendBack', 65, {
     retriesMax: field(6, optional(u32)),
     isGivenUp: field(7, flag),
     groupNumber: field(8, groupNumber, { since: 3 }),
-    /** The id of the message that the member means, if it tells one. Older versions ignore it. */
+    /** The id of the message that the member means, if it tells one. */
     messageId: field(9, optional(text)),
     /** Another broker group has found that this one must store the copy. */
     isAtSource: field(10, optional(flag), { since: LEVEL_OF.copySources }),

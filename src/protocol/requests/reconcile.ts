@@ -77,7 +77,7 @@ const lostMessage = {
   /** A missing directory may hold a recall of the message, so the message is refused. */
   mayBeRecalled: field(7, flag),
   isRecent: field(8, flag),
-  /** With `hasEquals`: those are other tries, so a copy of this try stands for it. Older versions ignore it. */
+  /** With `hasEquals`: those are other tries, so a copy of this try stands for it. */
   isOnlyOfTry: field(9, optional(flag)),
 };
 

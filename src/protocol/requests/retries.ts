@@ -1,7 +1,7 @@
 /** What broker groups ask each other so that a retry reaches the consumers that its consumer group has now. */
 import { LEVEL_OF } from '../level-of.ts';
 import { field, flag, text } from '../wire/record-fields.ts';
-import { body, listOf, optional, word } from './call-fields.ts';
+import { body, listOf } from './call-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
 
 /** How a consumer group has consumed from the asked broker group in the last minute. */
@@ -14,20 +14,6 @@ export const retryReaders = defineRequest('retryReaders', 2005, {
     isPolled: field(1, flag),
     /** Includes the retry topic. */
     pulledTopics: field(2, listOf(text)),
-  }),
-  routeBy: 'namedGroup',
-});
-
-/** Versions 0.4.0 and 0.5.0 search for the original of a pull consumer's copy. Later ones always answer `absent`. */
-export const retryRedeliver = defineRequest('retryRedeliver', 2006, {
-  needs: 'operator',
-  since: LEVEL_OF.retryHandOver,
-  fields: { group: field(1, text), record: field(2, body) },
-  answer: answer('retryRedelivered', 2006, {
-    /** `pulled`: the message is here, but its queue belongs to pull consumers. */
-    outcome: field(1, word(['redelivered', 'absent', 'pulled'] as const)),
-    /** With `redelivered`: an equal message is unfinished here, so nothing is redelivered. The original may be elsewhere. */
-    isMerged: field(2, optional(flag)),
   }),
   routeBy: 'namedGroup',
 });

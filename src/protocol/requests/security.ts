@@ -49,7 +49,6 @@ export const certificateReport = {
   authority: field(3, optional(text)),
   /** Why other nodes refuse the certificate, or why its renewal is not in use. */
   problem: field(4, optional(text)),
-  /** Absent from older versions. */
   fingerprint: field(5, optional(text)),
 };
 
@@ -80,9 +79,9 @@ export const securityReport = {
   isNodeCertificate: field(5, flag),
   /** Nodes and name servers to which this node speaks plain text, because its last TLS handshake with them failed. */
   plainTo: field(6, listOf(text)),
-  /** The file of `tls-cert`; absent from older versions. */
+  /** The file of `tls-cert`. */
   certificate: field(7, optional(message(certificateReport))),
-  /** Absent without a key, and from older versions. */
+  /** Absent without a key. */
   keyFile: field(8, optional(message(keyFileReport))),
 };
 export type SecurityReport = ValueOf<typeof securityReport>;

@@ -37,7 +37,7 @@ const pulling = {
   /** The store times of the messages before and at `consumerOffset`. */
   consumedStoredMs: field(11, u64),
   waitingStoredMs: field(12, u64),
-  /** A failover or a restore may have lost the offset. Older versions ignore it. */
+  /** A failover or a restore may have lost the offset. */
   mayLackOffset: field(13, optional(flag)),
   /** The member that the request names has not entered the epoch of this broker group. */
   isMemberOutside: field(14, optional(flag)),
@@ -73,7 +73,7 @@ export const spanStates = defineRequest('spanStates', 1020, {
     queueIds: field(4, u32List),
     atMs: field(5, optional(u64)),
     withPulling: field(20, optional(flag)),
-    /** The member, as in a pull. Older versions ignore both fields. */
+    /** The member, as in a pull. */
     member: field(21, optional(text)),
     connection: field(22, optional(text)),
   },
@@ -131,7 +131,7 @@ const subscription = {
   isOnlyIfUsed: field(5, flag),
   isBroadcasting: field(6, flag),
   readers: field(7, optional(list(reader))),
-  /** A clustering member is running in the caller's broker group. Older versions ignore it. */
+  /** A clustering member is running in the caller's broker group. */
   isClusteringNow: field(8, optional(flag)),
 };
 

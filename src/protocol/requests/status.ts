@@ -50,7 +50,7 @@ const room = {
   freeBytes: field(3, u64),
   /** The level is `full` when fewer bytes than this are free. */
   reserveBytes: field(4, u64),
-  /** Equal for the nodes of one machine that share the file system. Absent from older versions. */
+  /** Equal for the nodes of one machine that share the file system. */
   device: field(5, optional(text)),
 };
 
@@ -85,7 +85,7 @@ const log = {
   firstIndex: field(1, logIndex),
   keptBytes: field(2, u64),
   install: field(3, orNull(message(install))),
-  /** Physical offsets of the group's log start, and of this node's end. Absent from older versions. */
+  /** Physical offsets of the group's log start, and of this node's end. */
   startOffset: field(10, optional(u64)),
   endOffset: field(11, optional(u64)),
   /** Store time of the first message in the log. Absent if there never was one. */
@@ -168,34 +168,31 @@ const node = {
   appliedIndex: field(12, logIndex),
   peers: field(13, list(peer)),
   disk: field(14, message(disk)),
-  /** null from older versions. */
   log: field(15, orNull(message(log))),
   /** null: scrubbing is switched off. */
   scrub: field(20, orNull(message(scrub))),
   checkpoints: field(21, { ...message(checkpoints), absent: NO_CHECKPOINTS }),
-  /** null if TLS is off, and from older versions. */
+  /** null if TLS is off. */
   certificate: field(22, orNull(message(certificateReport))),
-  /** Absent from older versions. */
   transactions: field(24, optional(message(transactions))),
-  /** What unauthenticated callers can do from other machines. Absent if nothing, and from older versions. */
+  /** What unauthenticated callers can do from other machines. Absent if nothing. */
   exposure: field(25, optional(text)),
   exposureReason: field(26, failureReason),
-  /** The node's settings and its group's requirement; absent from older versions. */
+  /** The node's settings and its group's requirement. */
   security: field(30, optional(message(securityReport))),
   nameConflict: field(35, optional(message(nameConflict))),
   /** What waits for `mq-raft resume`, in words; absent: nothing. */
   paused: field(36, optional(text)),
   pausedReason: field(37, failureReason),
   tasks: field(40, taskReports),
-  /** Absent if nothing about sites is set, and from older versions. */
+  /** Absent if nothing about sites is set. */
   sites: field(50, optional(message(sitesReport))),
   /** Only the leader of a group that has standbys reports this. */
   standby: field(51, optional(message(standbyReport))),
-  /** Absent until damage is found, and from older versions. */
+  /** Absent until damage is found. */
   repair: field(81, optional(message(repair))),
   /** Only a leader whose cluster has an archive reports this. */
   archive: field(82, optional(message(archiveLag))),
-  /** Absent from older versions. */
   machine: field(90, optional(message(machine))),
 };
 

@@ -3,7 +3,7 @@ import type { TaskReport } from '../../base/task-progress.ts';
 import { type FieldType, field, list, text, u64 } from '../wire/record-fields.ts';
 import { optional, orNull } from './call-fields.ts';
 
-/** Absent if no task runs, and from older versions. */
+/** Absent if no task runs. */
 export const taskReports: FieldType<readonly TaskReport[] | undefined> = optional(
   list({
     kind: field(1, text),

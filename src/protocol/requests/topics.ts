@@ -25,7 +25,7 @@ import { itemIds } from './item-ids.ts';
 import { topicItem } from './request-traits.ts';
 import { createdInAny, type Mark, mergeByName } from './route-by.ts';
 
-/** Turning a setting off needs no feature level: an older broker that ignores the field does what was asked. */
+/** A setting that is turned off does not raise the level in the request's number. */
 const declaredSettings = mapTopicSettings('name', {
   duration: ({ fieldNumber, since }) => field(fieldNumber, optionSince(since, u64)),
   switch: ({ fieldNumber, since }) => field(fieldNumber, optionSince(since, flag)),
@@ -70,7 +70,7 @@ export const topic = {
   deliveredBytesPerMinute: field(28, optional(u64)),
   /** No retention removes what a consumer group or an unread dead letter needs. */
   keepsUnconsumed: field(70, optional(flag)),
-  /** This broker group stores the topic's ordered messages. Absent if not, and in answers of version 0.2.0. */
+  /** This broker group stores the topic's ordered messages. Absent if not. */
   hasOrder: field(115, optional(flag)),
   /** Classic producers may send every type, whatever `messageTypes` says. */
   isClassicExempt: field(40, optional(flag)),
@@ -99,7 +99,7 @@ export const topicPut = defineRequest('topicPut', 15, {
   fields: {
     topic: field(1, text),
     queueCount: field(2, u32),
-    /** A client's first send creates the topic, in the asked broker group only. Older versions ignore this. */
+    /** A client's first send creates the topic, in the asked broker group only. */
     isAutomatic: field(3, optional(flag)),
   },
   answer: answer('topicPut', 15, { created: field(1, flag) }),
@@ -143,9 +143,9 @@ export const topicDescribe = defineRequest('topicDescribe', 17, {
 export const topicList = defineRequest('topicList', 18, {
   needs: [onCluster('list')],
   fields: {
-    /** 10,000 topics in 20 broker groups have 800,000 queues. Older versions ignore this. */
+    /** 10,000 topics in 20 broker groups have 800,000 queues. */
     withoutQueues: field(1, optional(flag)),
-    /** A page: the topics whose names sort after `after`, until they have `queueCountMax` queues. Older versions list all. */
+    /** A page: the topics whose names sort after `after`, until they have `queueCountMax` queues. */
     page: field(2, optional(message({ after: field(1, text), queueCountMax: field(2, u32) }))),
   },
   answer: answer('topicList', 18, {

@@ -8,7 +8,7 @@ import { CHUNK_MS_MAX, CHUNKS_AHEAD_MAX, SNAPSHOT_LIMITS } from './limits.ts';
 
 const CHUNK_COUNT = 300;
 
-async function transfer(roundTripMs: number, bytesPerSecond: number, mayReadAhead = true) {
+async function transfer(roundTripMs: number, bytesPerSecond: number) {
   const clock = new ManualClock();
   const shape = { delayMs: roundTripMs / 2, bytesPerSecond };
   const [there, back] = [new LongLine(clock, shape), new LongLine(clock, shape)];
@@ -22,7 +22,7 @@ async function transfer(roundTripMs: number, bytesPerSecond: number, mayReadAhea
     seen.slowestMs = Math.max(seen.slowestMs, clock.monotonicMs() - sinceMs);
     return { kind: 'answer', value: Uint8Array.of(number) } as const;
   };
-  const options = { clock, read, firstNumber: 2, chunkCount: CHUNK_COUNT, mayReadAhead };
+  const options = { clock, read, firstNumber: 2, chunkCount: CHUNK_COUNT };
   const reads = new ChunkReads(options);
   const reading = (async () => {
     for (let number = 2; number < CHUNK_COUNT; number++) {
@@ -48,7 +48,3 @@ for (const mibPerSecond of [0.125, 1, 4, 12]) {
     ok(linkShare > 0.85, `${linkShare} of the link`);
   });
 }
-
-test('a sender of 0.2.0 is asked for one chunk at a time', async () => {
-  equal((await transfer(100, SNAPSHOT_LIMITS.bytesPerSecondMax, false)).openCountMax, 1);
-});

@@ -14,8 +14,6 @@ export interface ChunkReadsOptions {
   readonly read: (number: number) => Promise<Answer<Uint8Array>>;
   readonly firstNumber: number;
   readonly chunkCount: number;
-  /** false: the sender is asked for one chunk at a time. */
-  readonly mayReadAhead: boolean;
 }
 
 export class ChunkReads {
@@ -46,11 +44,11 @@ export class ChunkReads {
   }
 
   async #read(number: number): Promise<Answer<Uint8Array>> {
-    const { clock, read, mayReadAhead } = this.#options;
+    const { clock, read } = this.#options;
     const sinceMs = clock.monotonicMs();
     const answer = await read(number);
-    const mayGrow = mayReadAhead && clock.monotonicMs() - sinceMs <= QUICK_CHUNK_MS_MAX;
-    this.#windowCount = mayGrow
+    const isQuick = clock.monotonicMs() - sinceMs <= QUICK_CHUNK_MS_MAX;
+    this.#windowCount = isQuick
       ? Math.min(this.#windowCount + 1, CHUNKS_AHEAD_MAX)
       : Math.ceil(this.#windowCount / 2);
     return answer;

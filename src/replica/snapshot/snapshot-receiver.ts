@@ -113,7 +113,7 @@ export class SnapshotReceiver {
 
   async #pullChunks(
     from: PeerAddress,
-    { snapshot: info, mayReadAhead = false }: SnapshotOffer,
+    { snapshot: info }: SnapshotOffer,
     self: () => Pull,
   ): Promise<Answer<null>> {
     const { files, port, log, clock, onEvent } = this.#options;
@@ -129,7 +129,6 @@ export class SnapshotReceiver {
       read,
       firstNumber: chunksHere,
       chunkCount,
-      mayReadAhead,
     });
     try {
       for (let number = chunksHere; number < chunkCount; number++) {

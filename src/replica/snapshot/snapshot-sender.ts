@@ -152,7 +152,6 @@ export class SnapshotSender {
       term: term(),
       snapshot,
       base: log.base,
-      mayReadAhead: true,
     };
   }
 }

@@ -1,7 +1,7 @@
 /** Compares a cluster file with what runs. Each difference becomes an ordinary command, which has its own checks. */
 
 import { clusterNameOf } from '../../../base/cluster-name.ts';
-import { LEVEL_OF } from '../../../protocol/level-of.ts';
+import { SERVED_LEVEL_MIN } from '../../../protocol/level-of.ts';
 import {
   type NameServerPlace,
   nameServerListText,
@@ -34,7 +34,7 @@ export function driftOf(
   const changes: Changes = { steps: [], joining: [], kept: [], problems: [] };
   const serving = survey.groups.filter(
     ({ name, report, hasJoined }) =>
-      !founding.includes(name) || (hasJoined && report.featureLevel >= LEVEL_OF.settings),
+      !founding.includes(name) || (hasJoined && report.featureLevel >= SERVED_LEVEL_MIN),
   );
   const other = survey.groups.find(
     ({ report }) => clusterNameOf(report.clusterId) !== file.cluster,

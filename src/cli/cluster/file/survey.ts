@@ -14,7 +14,7 @@ import {
 import { AdminError, type AdminQuestion, isAdminAnswerTo } from '../../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../../protocol/admin/admin-report.ts';
 import { BrokerError } from '../../../protocol/broker-api.ts';
-import { LEVEL_OF } from '../../../protocol/level-of.ts';
+import { SERVED_LEVEL_MIN } from '../../../protocol/level-of.ts';
 import type { NameServerPlace } from '../../../protocol/name-server-list.ts';
 import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
 import type { SettingDescription } from '../../../protocol/requests/settings.ts';
@@ -30,7 +30,7 @@ export interface RunningGroup {
   readonly caughtUp: readonly string[];
   /** One list for each member that has reported its name servers. */
   readonly nameServers: readonly (readonly NameServerPlace[])[];
-  /** Empty below the feature level of settings. */
+  /** Empty while a new broker group has not reached its feature level. */
   readonly settings: readonly SettingDescription[];
   readonly topics: ReadonlyMap<string, AllTopicSettings>;
   /** The broker group has the catalogue, or follows it, or is the only broker group. */
@@ -118,11 +118,11 @@ async function surveyGroup(
   );
   const status = statuses.find(({ member }) => member.nodeId === report.answeredBy)?.said;
   if (status instanceof BrokerError) throw status;
-  const hasSettings = report.featureLevel >= LEVEL_OF.settings;
-  const listed = hasSettings
+  const isServing = report.featureLevel >= SERVED_LEVEL_MIN;
+  const listed = isServing
     ? await client.askGroup(name, { kind: 'settingList' }, { signal })
     : null;
-  const isAsked = hasSettings && groupCount > 1;
+  const isAsked = isServing && groupCount > 1;
   const catalogue = isAsked
     ? await client.askGroup(name, { kind: 'catalogueState' }, { signal })
     : null;

@@ -4,7 +4,6 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { MIB } from '../../../base/sizes.ts';
 import { type Disk, DiskError } from '../../../io/disk.ts';
-import { BrokerError } from '../../../protocol/broker-api.ts';
 import { incarnationOf } from '../../../raft/incarnation.ts';
 import { writeLines } from '../../../store/offline/disaster-recovery/loss-files.ts';
 import { viewStore } from '../../../store/offline/inspect/store-view.ts';
@@ -309,10 +308,7 @@ async function list(
   if (!options.resend || !isComplete || tally.states.refused > 0 || history.isLost) return;
   const incarnations = [...new Set(logs.map(({ last }) => incarnationOf(last.term)))];
   const done = { kind: 'lostReconciled', incarnations, isAll: false } as const;
-  await client.askGroup(asked, done, callOptions).catch((error: unknown) => {
-    // The retirement of an older version does not wait for this.
-    if (!(error instanceof BrokerError) || error.code !== 'unsupported') throw error;
-  });
+  await client.askGroup(asked, done, callOptions);
 }
 
 /** @param work receives null without --export */

@@ -1,7 +1,7 @@
 /** Queries about clients, the last hour, placement, users and quotas. */
 
 import { partsOf } from '../../../../client/every-group.ts';
-import { aboutTopics, idsFrom } from '../../../../client/with-ids.ts';
+import { aboutTopics } from '../../../../client/with-ids.ts';
 import type {
   ClientRow,
   History,
@@ -11,7 +11,6 @@ import type {
 } from '../../../../page/api-cluster.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { quotaId } from '../../../../protocol/quota.ts';
-import type { IdentifyRequest } from '../../../../protocol/requests/item-ids.ts';
 import type {
   ClientListRequest,
   TrafficHistoryRequest,
@@ -109,9 +108,7 @@ function planQuestions({ cluster }: PageSources): Pick<QuestionHandlers, 'settin
       return { settings: answer.settings, silent };
     },
     purgePlan: async ({ topic = '' }) => {
-      const identify = async (question: IdentifyRequest) =>
-        (await cluster.askAll(question, callMs)).answer;
-      const ids = await idsFrom(identify, aboutTopics([topic]));
+      const { ids } = (await cluster.askAll(aboutTopics([topic]), callMs)).answer;
       const parts = await partsOf(cluster.groups, async (brokerGroup) => {
         const { plans } = await cluster.ask(brokerGroup, { kind: 'topicPurgePlan', topic }, listMs);
         return plans.map((plan) => ({ ...plan, brokerGroup }));

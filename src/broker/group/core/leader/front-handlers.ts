@@ -2,9 +2,7 @@
 import type { AskFront, FrontKind } from '../../../common/front-requests.ts';
 import { decided, type Handlers } from './handlers.ts';
 
-export function frontHandlers(
-  askFront: AskFront,
-): Handlers<Exclude<FrontKind, 'receiptHeard'> | 'frontRelays'> {
+export function frontHandlers(askFront: AskFront): Handlers<Exclude<FrontKind, 'receiptHeard'>> {
   return {
     transactionProducers: decided((request) => askFront(request)),
     transactionCheck: decided((request) => askFront(request)),
@@ -16,6 +14,5 @@ export function frontHandlers(
     keyReport: decided((request) => askFront(request)),
     signInProvider: decided((request) => askFront(request)),
     signIn: decided((request) => askFront(request)),
-    frontRelays: decided(async () => ({ kind: 'frontRelays', relays: [] })),
   };
 }

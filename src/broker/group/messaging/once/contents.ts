@@ -71,8 +71,7 @@ export async function differencesOf(
 ): Promise<Differences> {
   const head = headOf(message);
   // Under the first message's head, the digest can differ only by the body.
-  const isSame = (await digestOf(options, first.head ?? head, message)) === first.contents;
-  if (first.head === undefined) return isSame ? [] : ['contents'];
+  const isSame = (await digestOf(options, first.head, message)) === first.contents;
   const a = partsOf(countedOf(options, first.head, message.topic));
   const b = partsOf(countedOf(options, head, message.topic));
   const names = [...new Set([...a.keys(), ...b.keys()])];

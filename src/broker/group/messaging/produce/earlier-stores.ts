@@ -188,10 +188,10 @@ export class EarlierStores {
     const { topic, topicId, sends } = question;
     const ids = sends.flatMap(({ attempts }) => attempts.map(({ messageId }) => messageId));
     const queueIds = [...question.queueIds];
-    const request = { kind: 'idsKnown', topic, topicId, queueIds, idHashes: [], ids } as const;
-    const { known, earlier, hasReadIds } = await this.#ask(brokerGroup, request, timeoutMs);
+    const request = { kind: 'idsKnown', topic, topicId, queueIds, ids } as const;
+    const { known, earlier } = await this.#ask(brokerGroup, request, timeoutMs);
     const sendAt = known.length === 0 ? [] : sends.flatMap((send) => send.attempts.map(() => send));
-    const suspects = new Set(hasReadIds === true ? known.flatMap((at) => sendAt[at] ?? []) : sends);
+    const suspects = new Set(known.flatMap((at) => sendAt[at] ?? []));
     await allEnded(
       [...suspects].map((send) => this.#compare(question, send, brokerGroup, timeoutMs)),
     );

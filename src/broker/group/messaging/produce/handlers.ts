@@ -1,4 +1,4 @@
-/** The requests of producers. The three kinds of send differ only in their encoding. */
+/** The requests of producers. The two kinds of send differ only in their encoding. */
 
 import { assert } from '../../../../base/assert.ts';
 import { viewOf, writeU64 } from '../../../../base/bytes.ts';
@@ -36,7 +36,6 @@ export function produceHandlers(
   service: SendMessage,
 ): Handlers<
   | 'send'
-  | 'sendEach'
   | 'sendDrafts'
   | 'sendCheck'
   | 'idsKnown'
@@ -66,14 +65,6 @@ export function produceHandlers(
       if (send.refusal !== null) throw send.refusal;
       return { kind: 'sent', receipts: send.attempts.map((each) => receiptOf(state, each)) };
     }),
-    sendEach: {
-      answer: async (request) => {
-        const sends = request.sends.map((each) => pendingSendOf(each));
-        await service.decide(sends);
-        return { kind: 'sentEach', outcomes: sends.map((each) => outcomeOf(state, each)) };
-      },
-      isOnlyRead: hasRefusalByState,
-    },
     sendDrafts: {
       answer: async (request) => {
         const sends = pendingDraftsOf(request);

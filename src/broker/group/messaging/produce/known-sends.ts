@@ -24,21 +24,17 @@ export function idsKnown(
   request: IdsKnownRequest,
 ): AnswerTo<IdsKnownRequest> {
   const { topic, queueIds, ids } = request;
-  const idCount = (ids ?? request.idHashes).length;
-  if (idCount > IDS_MAX || queueIds.length > METADATA_LIMITS.queueCountMax) {
+  if (ids.length > IDS_MAX || queueIds.length > METADATA_LIMITS.queueCountMax) {
     throw new BrokerError('badRequest', 'The request names too many ids or queues.');
   }
   const answer = { kind: 'idsKnown', hasReadIds: true } as const;
   if (!hasTopic(state, request)) return { ...answer, known: [], earlier: [] };
   const [layout, nowMs] = [state.layout(topic), time.nowMs()];
   const earlier = layout && queueIds.flatMap((queueId) => formerOwnersOf(layout, queueId, nowMs));
-  const known =
-    ids === undefined
-      ? Array.from({ length: idCount }, (_, at) => at)
-      : state.maybeKnownIds(
-          ids.map(() => topic),
-          ids.map((id) => idHashOf(idTermOf(id))),
-        );
+  const known = state.maybeKnownIds(
+    ids.map(() => topic),
+    ids.map((id) => idHashOf(idTermOf(id))),
+  );
   return { ...answer, known, earlier: [...new Set(earlier)] };
 }
 

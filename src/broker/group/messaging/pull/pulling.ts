@@ -251,14 +251,12 @@ export class Pulling {
     await proposer.proposeCommand(proposer.requireTerm(), command);
   }
 
-  retryHandlers(): Handlers<'retryReaders' | 'retryRedeliver' | 'copySource'> {
+  retryHandlers(): Handlers<'retryReaders' | 'copySource'> {
     return {
       retryReaders: read(({ group }) => ({
         kind: 'retryReaders',
         ...this.retries.readersOf(group),
       })),
-      // A leader before 0.6.0 asks, and then makes a dead letter of its copy.
-      retryRedeliver: read(async () => ({ kind: 'retryRedelivered', outcome: 'absent' })),
       copySource: read(async ({ group, record }) => ({
         kind: 'copySource',
         isSource: await takesCopy(this.#context, group, copyIn(record)),

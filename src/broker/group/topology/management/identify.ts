@@ -1,5 +1,4 @@
 /** Answers which topics and consumer groups have these names now (ADR-32). */
-import { idsFrom } from '../../../../client/with-ids.ts';
 import {
   IDENTIFIED_NAMES_MAX,
   type IdentifyRequest,
@@ -25,9 +24,7 @@ export async function identify(
   const { home, isHere } = context.catalogue;
   if (!withCatalogue || home === null || isHere) return own;
   // Ends before the caller's deadline, so that the caller learns that the catalogue is unreachable.
-  const { ids = [] } = await idsFrom(
-    (question) => context.brokerGroups().ask(home, question, remainingMs / 2, signal),
-    { ...request, withCatalogue: false },
-  );
+  const question = { ...request, withCatalogue: false };
+  const { ids } = await context.brokerGroups().ask(home, question, remainingMs / 2, signal);
   return [...own, ...ids];
 }

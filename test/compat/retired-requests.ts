@@ -1,0 +1,17 @@
+/** What the release before declares but never uses at its highest level. The numbers stay reserved (docs/format/requests.md). */
+
+/** Kinds of requests and of answers. */
+export const RETIRED_KINDS: readonly string[] = [
+  'sendEach',
+  'sentEach',
+  'frontRelays',
+  'retryRedeliver',
+  'retryRedelivered',
+];
+
+/** By kind of request. */
+export const RETIRED_FIELDS: Readonly<Record<string, string>> = {
+  receive: 'relay',
+  receiptHeard: 'entryNode',
+  idsKnown: 'idHashes',
+};
