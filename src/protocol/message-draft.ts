@@ -65,8 +65,6 @@ export function draftHeadOf(bornHost: string): Uint8Array {
 /** The properties that determine the route of a plain message. The byte range is that of its id. */
 export interface PlainProperties extends ByteRange {
   readonly messageGroup: string | undefined;
-  /** Leaders below feature level 4 know only ASCII as plain. */
-  readonly isAscii: boolean;
   /** It has a region, which only the classic port adds. */
   readonly isClassic: boolean;
 }
@@ -76,7 +74,7 @@ export interface DraftParts {
   readonly queueId: number;
   readonly bornTimestampMs: number;
   readonly body: Uint8Array;
-  /** 0 leaves it to the leader. Versions up to 0.5.0 allow that only in a draft that they copy. */
+  /** 0 leaves it to the leader. That is allowed only in a draft that the leader copies. */
   readonly bodyCrc: number;
   /** ASCII, at most 127 characters. */
   readonly topic: string;

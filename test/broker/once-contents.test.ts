@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { ReadableBodies } from '../../src/broker/common/readable-bodies.ts';
-import { describeContents, differencesOf } from '../../src/broker/group/messaging/once/contents.ts';
+import { describeContents } from '../../src/broker/group/messaging/once/contents.ts';
 import { openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
 import { HOUR_MS, openScene } from './keeping-scene.ts';

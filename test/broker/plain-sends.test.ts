@@ -61,7 +61,7 @@ function batched(properties: string, body = 'x', flag = 0): Buffer {
   return Buffer.concat([head, Buffer.from(body), text]);
 }
 
-async function openPort(t: TestContext, options: { readonly featureLevel?: number } = {}) {
+async function openPort(t: TestContext) {
   const path = { isShort: true };
   const around = (gateway: BrokerGateway): BrokerGateway =>
     // Without `send`, the port decodes every frame.
@@ -69,7 +69,7 @@ async function openPort(t: TestContext, options: { readonly featureLevel?: numbe
       get: (target, name) =>
         name === 'send' && !path.isShort ? undefined : Reflect.get(target, name),
     });
-  const fixture = await openClassic(t, { ...options, around });
+  const fixture = await openClassic(t, { around });
   const served = watchLeader(t, fixture);
   let client = await fixture.connect();
   const breakConnection = async () => {
@@ -235,8 +235,8 @@ test('batches and single sends of one turn share a request and a proposal, and e
   ok(port.served.length < ids.length && port.served.every((form) => form === 'short'));
 });
 
-test('below feature level 6 a plain batch takes the long form, with the checksums that an older leader verifies', async (t) => {
-  const port = await openPort(t, { featureLevel: 5 });
+test('a plain batch has the checksums that the leader of another broker group verifies', async (t) => {
+  const port = await openPort(t);
   const decoded: string[] = [];
   const serve = port.broker.serve.bind(port.broker);
   t.mock.method(port.broker, 'serve', (...[request, scope]: Parameters<typeof serve>) => {
@@ -246,7 +246,7 @@ test('below feature level 6 a plain batch takes the long form, with the checksum
   });
   const parts = ['a', 'b'].map((id) => batched(`UNIQ_KEY\x01${id}`, id));
   equal((await port.sendBatch(parts, { properties: '' })).code, CODE.success);
-  deepEqual([decoded, port.served], [['a', 'b'], ['sendDrafts']]);
+  deepEqual([decoded, port.served], [['a', 'b'], ['short']]);
 });
 
 test('a send with an empty id gets a new one each time, on both paths', async (t) => {
@@ -309,22 +309,7 @@ test('a plain send whose time is over is refused and counted', async (t) => {
   equal(broker.counters.rejected.timeout, 1);
 });
 
-test('below feature level 3 a plain send reaches the leader decoded, and is recognised afterwards', async (t) => {
-  const fixture = await openClassic(t, { featureLevel: 2 });
-  const served = watchLeader(t, fixture);
-  const send = async () => {
-    const client = await fixture.connect();
-    const fields = { a: 'g', b: TOPIC, e: 1, f: 0, g: 17, i: 'UNIQ_KEY\x01a\x02TAGS\x01t' };
-    const answer = await client.ask(REQUEST_CODE.sendMessageV2, fields, 'x');
-    await client.hangUp();
-    return answer.fields;
-  };
-  const first = await send();
-  await fixture.replica.raiseLevel(3);
-  deepEqual([await send(), served], [first, ['send', 'short']]);
-});
-
-test('a send with a key beyond ASCII is not decoded by the port, and an older leader can decode its draft', async (t) => {
+test('a send with a key beyond ASCII is not decoded by the port', async (t) => {
   const calls: string[] = [];
   const around = (gateway: BrokerGateway): BrokerGateway =>
     withOverrides(gateway, {
@@ -333,7 +318,7 @@ test('a send with a key beyond ASCII is not decoded by the port, and an older le
         return gateway.call(request, context);
       },
     });
-  const fixture = await openClassic(t, { around, featureLevel: 2 });
+  const fixture = await openClassic(t, { around });
   await fixture.send({ messageId: 'creates the topic' });
   const served = watchLeader(t, fixture);
   const send = async (id: string) => {
@@ -343,10 +328,7 @@ test('a send with a key beyond ASCII is not decoded by the port, and an older le
     return (await readMessageAt(fixture.replica.log, place))?.properties.get('KEYS');
   };
   equal(await send('a'), '订单');
-  await fixture.replica.raiseLevel(3);
-  equal(await send('b'), '订单');
-  // Version 0.3.0 would refuse the short form.
-  deepEqual([served, calls], [['send', 'sendDrafts'], []]);
+  deepEqual([served, calls], [['short'], []]);
 });
 
 const SECRET = 'correct horse';

@@ -141,7 +141,7 @@ export function aHealth(nodeId: NodeId, changes: Partial<NodeHealth> = {}): Node
     scrubFinishedAtMs: null,
     refused: '',
     bootCount: 1,
-    departure: null,
+    departure: { state: 'serving', userCount: 0 },
     ...changes,
   };
 }

@@ -178,7 +178,7 @@ export function decodeDraft(
   return { message: messageOf(stored, firstCheckAfterMs), sender };
 }
 
-/** Decodes a send for a leader that takes no drafts, and for traces. @throws BrokerError messageCorrupted */
+/** Decodes a send for its trace. @throws BrokerError messageCorrupted */
 export function decodeEncodedSend({ drafts, drafted, plainId, quotaUser }: EncodedSend): Send {
   const view = viewOf(drafts);
   const layouts = layoutsOf(view);

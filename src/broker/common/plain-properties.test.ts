@@ -1,4 +1,4 @@
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ByteBuilder } from '../../base/byte-builder.ts';
@@ -45,9 +45,8 @@ function scanned(...parts: readonly (string | Uint8Array)[]) {
 }
 
 test('values may be any valid UTF-8, but names and ids are ASCII', () => {
-  equal(scanned(ID, 'KEYS\x01a\x02')?.isAscii, true);
   for (const name of ['KEYS', 'TAGS', 'colour']) {
-    equal(scanned(ID, `${name}\x01订单 é\x02`)?.isAscii, false);
+    notEqual(scanned(ID, `${name}\x01订单 é\x02`), null);
     equal(scanned(ID, `${name}\x01`, Buffer.from('订').subarray(0, 2), 'a\x02'), null);
   }
   for (const text of [`${ID}名\x01v\x02`, 'UNIQ_KEY\x01é\x02', `${ID}KEYS\x01é é\x02`])
@@ -63,5 +62,6 @@ test('an ordered message is plain if its message group is valid, but a classic c
   equal(scanned(ordered('g').replace('FIFO', 'LITE')), null);
   equal(plainPropertiesOfClient(new ByteBuilder().text(ordered('g'))), null);
   const untyped = scanned(ID, '__SHARDINGKEY\x01g\x02');
-  deepEqual([untyped?.isAscii, untyped?.messageGroup], [true, undefined]);
+  notEqual(untyped, null);
+  equal(untyped?.messageGroup, undefined);
 });

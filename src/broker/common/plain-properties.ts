@@ -117,7 +117,6 @@ function scan(
   let special: Map<string, string> | null = null;
   let group: ByteRange | null = null;
   let seen = 0;
-  let isAscii = true;
   let userNames: Set<string> | null = null;
   for (let at = from; at < to; ) {
     const nameEnd = printableEnd(view, at, to);
@@ -129,10 +128,8 @@ function scan(
     if (!isWhole) return null;
     const kind = kindOf(view, at, nameEnd);
     if (((seen | barredKinds) & kind) !== 0) return null;
-    if (end > asciiEnd) {
-      if ((kind & ASCII_KINDS) !== 0 || !isUtf8(bytesAt(view, asciiEnd, end))) return null;
-      isAscii = false;
-    }
+    if (end > asciiEnd && ((kind & ASCII_KINDS) !== 0 || !isUtf8(bytesAt(view, asciiEnd, end))))
+      return null;
     if (!isPlainValue(kind, view, nameEnd + 1, end, firstEnd === end && end > nameEnd + 1))
       return null;
     seen |= kind;
@@ -167,7 +164,6 @@ function scan(
     from: idFrom,
     to: idTo,
     messageGroup,
-    isAscii,
     isClassic,
     senderFrom,
     senderTo,

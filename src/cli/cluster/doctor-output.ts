@@ -77,8 +77,8 @@ export function healthLines(
   return remarks.length === 0 ? table : [...table, '', ...remarks];
 }
 
-function departureRemarks(nodeId: string, departure: Departure | null): readonly string[] {
-  if (departure === null || departure.state === 'serving') return [];
+function departureRemarks(nodeId: string, departure: Departure): readonly string[] {
+  if (departure.state === 'serving') return [];
   const { state, userCount } = departure;
   const nobody = state === 'left' ? 'no client needs it' : 'no client uses it at the moment';
   const users = `used by ${userCount} client${userCount === 1 ? '' : 's'}`;

@@ -154,7 +154,7 @@ export const nodeHealth = {
   zone: field(24, text),
   /** How often this directory has been opened. */
   bootCount: field(25, u64),
-  departure: field(26, orNull(message(departure))),
+  departure: field(26, message(departure)),
   /** What other machines can do without credentials; the same field as in a node's status. */
   exposure: field(27, optional(text)),
   exposureReason: field(29, failureReason),

@@ -131,12 +131,10 @@ const health = fc.record({
   scrubFinishedAtMs: maybe(count),
   refused: text,
   bootCount: count,
-  departure: maybe(
-    fc.record({
-      state: fc.constantFrom(...DEPARTURE_STATES),
-      userCount: fc.nat(),
-    }),
-  ),
+  departure: fc.record({
+    state: fc.constantFrom(...DEPARTURE_STATES),
+    userCount: fc.nat(),
+  }),
 });
 const members = fc.record({
   clusterId: text,

@@ -88,8 +88,8 @@ export class PlainMessages {
   write(shared: SharedParts): WrittenDrafts {
     const messages = this.#messages;
     const first = messages[0]!; // it was accepted
-    // Leaders up to 0.5.0 decode a batch, and a message outside ASCII. Then they verify the checksum.
-    const needsCrc = messages.length > 1 || !first.id.isAscii;
+    // The leader of another broker group decodes a batch to mark its sender, and then verifies the checksum.
+    const needsCrc = messages.length > 1;
     const parts = messages.map((message) => this.#partsOf(message, shared, needsCrc));
     let sizeBytes = 0;
     for (const each of parts) sizeBytes += draftSizeOf(each);
@@ -98,8 +98,8 @@ export class PlainMessages {
     for (const each of parts) end = writeDraft(bytes, view, end, each);
     // The properties end where their draft ends.
     const shift = draftSizeOf(parts[0]!) - shared.added.length - first.to; // one for each message
-    const { from, to, messageGroup, isAscii, isClassic } = first.id;
-    const id = { from: from + shift, to: to + shift, messageGroup, isAscii, isClassic };
+    const { from, to, messageGroup, isClassic } = first.id;
+    const id = { from: from + shift, to: to + shift, messageGroup, isClassic };
     this.#messages = [];
     return { drafts: new Uint8Array(buffer, at, sizeBytes), block: view, at, id };
   }

@@ -28,7 +28,7 @@ export function alreadySo({ view, plan }: Decision, change: AdminChange): Change
   return changed('alreadySo', message, view, plan, []);
 }
 
-/** @param departure null if the node is down or does not report it */
+/** @param departure null if the node is down */
 export function drainMessage(nodeId: NodeId, departure: Departure | null): Worded {
   const { state, userCount } = departure ?? { state: 'left', userCount: 0 };
   const users = worded(userCount === 1 ? 'oneClientLeft' : 'clientsLeft', { count: userCount });

@@ -397,7 +397,7 @@ const HEALTH: NodeHealth = {
   scrubFinishedAtMs: null,
   refused: '',
   bootCount: 1,
-  departure: null,
+  departure: { state: 'left', userCount: 0 },
 };
 
 test('a slow disk is refused unless it is allowed, a sick one always', () => {

@@ -303,8 +303,7 @@ function drainDrafts(nodeId: NodeId, view: GroupView): readonly Draft[] {
 function hasLeft(view: GroupView, nodeId: NodeId): boolean {
   const member = memberOf(view, nodeId);
   if (member === null || member.health === null) return member?.isActive !== true;
-  const { departure } = member.health;
-  return departure === null || departure.state === 'left';
+  return member.health.departure.state === 'left';
 }
 
 /** Standbys restart first and the leader last, so leadership moves only once. */

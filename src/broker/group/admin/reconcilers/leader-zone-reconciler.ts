@@ -98,5 +98,5 @@ export class LeaderZoneReconciler {
 function canServe(health: NodeHealth, committedBefore: number): boolean {
   const { appliedIndex, departure, diskFreeBytes, diskTotalBytes } = health;
   const hasRoom = diskFreeBytes === null || diskFreeBytes >= freeBytesNeeded(diskTotalBytes);
-  return hasRoom && appliedIndex >= committedBefore && departure?.state === 'serving';
+  return hasRoom && appliedIndex >= committedBefore && departure.state === 'serving';
 }

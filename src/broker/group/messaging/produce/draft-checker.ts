@@ -62,8 +62,8 @@ export class DraftChecker {
   ): readonly Draft[] | null {
     const first = layouts[0]!; // a send has a draft
     if (known && layouts.length === 1) {
-      const { from, to, messageGroup, isAscii, isClassic } = known;
-      const id = { from: first.at + from, to: first.at + to, messageGroup, isAscii, isClassic };
+      const { from, to, messageGroup, isClassic } = known;
+      const id = { from: first.at + from, to: first.at + to, messageGroup, isClassic };
       return [this.#draftOf(first, id, isClassic, NOT_HELD, true)];
     }
     if (layouts.length > LIMITS.messagesPerSendMax) return null;
