@@ -65,6 +65,7 @@ test('a call over gRPC is answered, refused, or sent on its way', async (t) => {
   const send = callOf({ kind: 'send', messages: [outgoing({ body: new Uint8Array(4_000_000) })] });
   deepEqual((await client.call(send, noSignal())).kind, 'notLeader');
   replica.lead();
+  await replica.raiseLevel();
   const sent = await client.call(send, noSignal());
   equal(sent.kind === 'answer' && sent.response.kind, 'sent');
   const received = await client.call(callOf(receiveRequest()), noSignal());
@@ -84,6 +85,7 @@ test('a call over gRPC is answered, refused, or sent on its way', async (t) => {
 test('a caller that cancels ends the poll at the other side', async (t) => {
   const { replica, client, broker } = await openServer(t);
   replica.lead();
+  await replica.raiseLevel();
   const put = { kind: 'topicPut', topic: TOPIC, queueCount: 1 } as const;
   await client.call(callOf(put), noSignal());
   const leaving = new AbortController();

@@ -45,8 +45,8 @@ const CONFIRMATION = {
 };
 
 /** One broker group that has stored "kept". Its log ends where `recover` is called. */
-async function open(t: TestContext, featureLevel?: number) {
-  const fixture = await openClassic(t, featureLevel === undefined ? {} : { featureLevel });
+async function open(t: TestContext) {
+  const fixture = await openClassic(t);
   const { clock, connect, replica, send, serve } = fixture;
   const store = async (...ids: readonly string[]) => {
     for (const messageId of ids) await send({ messageId });
@@ -268,10 +268,4 @@ test('the rows of broadcasting members go with their group', async (t) => {
     'groupDeleted',
   );
   equal(count(), 0);
-});
-
-test('below level 4 a recovery writes no row', async (t) => {
-  const { recover, replica } = await open(t, 3);
-  await recover();
-  deepEqual([...replica.state.rows(restorePoints).rows()], []);
 });

@@ -50,11 +50,8 @@ export const operationsZh: Readonly<Record<keyof typeof OPERATIONS, string>> = {
   formerNodeAnswered: '应答的是 {brokerGroup} 的原有节点。',
   catalogueParted:
     '{home} 中的目录缺少 {brokerGroup} 已复制的变更：它已被恢复或替换。执行以下命令之前，{brokerGroup} 保留现有内容且不再复制：mq-raft catalogue rejoin {brokerGroup}',
-  changeNeedsGroup: '该变更也会影响 Broker 组 {brokerGroup}，但它没有应答：<why>',
   deletionNotCopied:
     '主题“{topic}”的删除尚未完成：Broker 组 {brokerGroup} 还没有确认，它在确认之前以该名称存储的消息也会被删除。<why>',
-  scopedDeletionTooEarly:
-    '只在多个 Broker 组之一中删除需要功能级别 {level}。要在所有组中删除，请执行：mq-raft {command}',
   settingNotScoped:
     '该请求只针对一个 Broker 组，而 {key} 在所有组中只有一个取值。要在所有组中修改，请执行：mq-raft cluster settings set {key} {value}',
 };

@@ -12,8 +12,6 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
   topicPermission: '权限值为 {permission}。请使用 6（读写）、4（只读）、2（只写）或 0（禁止）。',
   topicSettingRange:
     '主题设置“{option}”必须在 {minMs} 至 {maxMs} 毫秒之间，或用 0 关闭，不能是 {valueMs} 毫秒。',
-  topicSettingLevel:
-    '主题设置“{option}”需要功能级别 {since}；Broker 组 {brokerGroup} 当前为 {level}。请先完成其升级。',
   liteExpiry:
     '空闲轻量主题的过期时间为 {expiryMs} 毫秒；允许 {expiryMsMin} 至 {expiryMsMax} 毫秒，0 表示不过期。',
   tooManyPriorities:

@@ -86,17 +86,9 @@ export const OPERATIONS = {
     'forbidden',
     'The catalogue in {home} lacks changes that {brokerGroup} has copied: it was restored or replaced. {brokerGroup} keeps what it has and copies nothing until: mq-raft catalogue rejoin {brokerGroup}',
   ],
-  changeNeedsGroup: [
-    'timeout',
-    'The change would reach broker group {brokerGroup} too, which did not answer: <why>',
-  ],
   deletionNotCopied: [
     'timeout',
     'The deletion of topic "{topic}" is unfinished: broker group {brokerGroup} has not confirmed it, and will also delete what it stores under that name until it does. <why>',
-  ],
-  scopedDeletionTooEarly: [
-    'unsupported',
-    'A deletion in one of several broker groups needs feature level {level}. To delete it in all of them, run: mq-raft {command}',
   ],
   settingNotScoped: [
     'forbidden',

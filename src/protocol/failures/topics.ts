@@ -20,10 +20,6 @@ export const TOPICS = {
     'badRequest',
     'The topic setting "{option}" must be from {minMs} to {maxMs} ms, or 0 to turn it off, not {valueMs} ms.',
   ],
-  topicSettingLevel: [
-    'badRequest',
-    'The topic setting "{option}" requires feature level {since}; broker group {brokerGroup} is at {level}. Finish its upgrade first.',
-  ],
   topicPermission: [
     'badRequest',
     'The permission is {permission}. Use 6 (read and write), 4 (read), 2 (write) or 0 (none).',
