@@ -1,7 +1,7 @@
 /** `mq-raft user add|set|rotate|token|list|delete`: who may use the cluster. */
 
 import type { Command } from 'commander';
-import { encodingOf } from '../../base/text-encoding.ts';
+import { SMALL_FILE_SIZE_BYTES_MAX } from '../../base/text-file.ts';
 import { accessReports } from '../../client/access-reports.ts';
 import { nodeLabel } from '../../client/every-node.ts';
 import {
@@ -12,7 +12,7 @@ import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseValidityMs, type Run } from '../invocation/invocation.ts';
-import { secretProblem } from '../invocation/text-input.ts';
+import { readTextInput, secretProblem } from '../invocation/text-input.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
 import { jsonLine } from '../output/json.ts';
 import { plural } from '../output/text.ts';
@@ -256,10 +256,8 @@ function changesOf(options: UserOptions): {
 }
 
 async function readSecret({ environment, note }: Invocation, path: string): Promise<string> {
-  const parts: Uint8Array[] = [];
-  for await (const part of environment.input.open(path === '-' ? null : path)) parts.push(part);
-  const bytes = Buffer.concat(parts);
-  const secret = new TextDecoder(encodingOf(bytes)).decode(bytes).trim();
+  const file = path === '-' ? null : path;
+  const secret = (await readTextInput(environment.input, file, SMALL_FILE_SIZE_BYTES_MAX)).trim();
   if (secret === '') throw usageError(`${path} has no secret`, 'write it into the first line');
   const problem = secretProblem(secret);
   if (problem !== null) throw usageError(`${path} ${problem}`, 'save it as UTF-8');

@@ -1,5 +1,11 @@
 /** The limits that operators meet. */
 
+import { PROBLEM_LENGTH_MAX, PROBLEMS_SHOWN_MAX } from '../../../src/base/excerpt.ts';
+import {
+  SMALL_FILE_SIZE_BYTES_MAX,
+  TEXT_FILE_SIZE_BYTES_MAX,
+} from '../../../src/base/text-file.ts';
+import { BROKER_GROUP_COUNT_MAX } from '../../../src/protocol/broker-group-count.ts';
 import { NAME_SERVER_COUNT_MAX } from '../../../src/protocol/name-server-list.ts';
 import { OUTLOOK_LISTED_MAX } from '../../../src/protocol/requests/outlook.ts';
 import {
@@ -378,6 +384,32 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'Messages that one queue ever gets, if its group has had a site failover',
         count(fork.QUEUE_OFFSETS_PER_INCARNATION),
         'its offsets are misread',
+      ],
+    ],
+  },
+  {
+    title: 'Files that you write',
+    text: 'They are UTF-8, with or without a byte order mark, or UTF-16 with one. Lines end in LF or CRLF. A file with a zero byte counts as binary, and is refused.',
+    rows: [
+      [
+        "Configuration, cluster file, `prove`'s commands, a file of RocketMQ, a secret or a key",
+        size(SMALL_FILE_SIZE_BYTES_MAX),
+        'refused',
+      ],
+      [
+        'Definitions, contexts, a report or a progress file',
+        size(TEXT_FILE_SIZE_BYTES_MAX),
+        'refused',
+      ],
+      [
+        'Broker groups of a cluster, including retired ones',
+        count(BROKER_GROUP_COUNT_MAX),
+        'refused',
+      ],
+      [
+        'Problems that an error lists',
+        `${PROBLEMS_SHOWN_MAX}, of ${PROBLEM_LENGTH_MAX} characters each`,
+        'the others are counted, and a longer one loses its middle',
       ],
     ],
   },

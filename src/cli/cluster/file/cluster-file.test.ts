@@ -119,8 +119,8 @@ test('a file as people write it means the same', () => {
     .replaceAll('\n', '\r\n');
   deepEqual(
     stepsOf(
-      `\ufeff${loose}settings: { retention-hours: 7d }`,
-      running(`${FILE}settings: { retention-hours: 168 }`),
+      `\ufeff${loose}settings: { retention-hours: 7d, keep-unconsumed: True }`,
+      running(`${FILE}settings: { retention-hours: 168, keep-unconsumed: true }`),
     ),
     [],
   );
@@ -308,6 +308,31 @@ test('a count that is no number, or derives what the file uses, is refused', () 
   );
   match(problemsOf(`${FILE}  count: 4\n`).join(), /^13: count belongs under the first/);
   equal(read(FILE.replace('broker-a', 'count')).groups[0]?.name, 'count');
+});
+
+test('more broker groups than a cluster can have are one problem, before any is derived', () => {
+  const entries = (count: number) =>
+    Array.from({ length: count }, (_, at) => `  g${at}-a: { count: 50, voters: { n: m${at} } }\n`);
+  const text = (count: number) =>
+    `cluster: c\nname-servers: h\nbroker-groups:\n${entries(count).join('')}`;
+  equal(read(text(20)).groups.length, 1_000);
+  deepEqual(problemsOf(text(2_000)), [
+    '3: that makes 100000 broker groups; including retired ones, a cluster can have at most 1000',
+  ]);
+  match(JSON.stringify(parseClusterFile(text(20), ['old'])), /makes 1001 broker groups/);
+  match(problemsOf(counted('9'.repeat(400))).join(), /^13: count must be .* 1 to 64, not '9+…9+'$/);
+});
+
+test('a value of the wrong form does not hide the other mistakes', () => {
+  const text = FILE.replace('[h1, h2]', '{ a: b }').replace('n2: h2, n3: h3', 'n2: [], n3: h9');
+  deepEqual(problemsOf(`${text}topics: { __proto__: 7d }\nsettings: { retention-hours: }`), [
+    '9: name-servers must be a list',
+    '9: name-servers must list 1 to 16 machines, usually two or three',
+    '12: n2 must be a machine, as host or host:port',
+    '12: h9 is not listed under machines',
+    '13: __proto__ must have entries such as once: 7d',
+    '14: retention-hours is missing; it must be one value, for example 168',
+  ]);
 });
 
 test('an export counts the broker groups that fit, and lists the others', () => {

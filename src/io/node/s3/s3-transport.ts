@@ -1,9 +1,11 @@
 /** Carries the requests of the AWS SDK, which by itself knows neither `AWS_CA_BUNDLE` nor `HTTPS_PROXY`. */
-import { readFileSync } from 'node:fs';
+
 import { Agent } from 'node:https';
 import { Readable } from 'node:stream';
+import { TEXT_FILE_SIZE_BYTES_MAX, TextFileError } from '../../../base/text-file.ts';
 import { OBJECT_SIZE_BYTES_MAX, StoreError } from '../../object-store.ts';
 import { codeOf } from '../disk-errors.ts';
+import { readText } from '../read-text.ts';
 import { getProxyForUrl, HttpsProxyAgent, NodeHttpHandler } from './aws-sdk.ts';
 
 const SILENCE_MS_MAX = 20_000;
@@ -64,10 +66,12 @@ class Tunnel extends HttpsProxyAgent<string> {
 function authoritiesIn(path: string): string {
   let text: string;
   try {
-    text = readFileSync(path, 'utf8');
+    text = readText(path, TEXT_FILE_SIZE_BYTES_MAX);
   } catch (error) {
+    if (error instanceof TextFileError)
+      throw new StoreError(`AWS_CA_BUNDLE ${path} ${error.message}`);
     throw new StoreError(`Cannot read AWS_CA_BUNDLE ${path}: ${codeOf(error)}`, { cause: error });
   }
-  if (text.includes('-----BEGIN CERTIFICATE-----')) return text.replace(/^\uFEFF/, '');
+  if (text.includes('-----BEGIN CERTIFICATE-----')) return text;
   throw new StoreError(`AWS_CA_BUNDLE ${path} has no certificate in PEM`);
 }
