@@ -4,7 +4,7 @@ import { QueueOffset } from '../../base/units.ts';
 import type { DeadLetter } from '../../protocol/broker-api.ts';
 import { offsetBefore } from '../../protocol/fork-offsets.ts';
 import { usageError } from '../invocation/cli-error.ts';
-import { IN_TURN, inEachGroup } from '../invocation/each-group.ts';
+import { inEachGroup, SEQUENTIAL } from '../invocation/each-group.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 
 const PER_PAGE = 64;
@@ -51,7 +51,7 @@ export function amongLetters(
   work: (invocation: Invocation) => Promise<number>,
 ): Promise<number> {
   if (ranges.length > 0) return work(invocation);
-  return inEachGroup(invocation, { ...IN_TURN, usesClient: true }, work);
+  return inEachGroup(invocation, { ...SEQUENTIAL, usesClient: true }, work);
 }
 
 /** Sorts the ranges and merges overlaps. */

@@ -60,7 +60,7 @@ export interface Follower extends WithIds {
   next: number;
   end: number;
   /** Held while the position is checked or copied from. */
-  readonly turn: LimitFunction;
+  readonly mutex: LimitFunction;
 }
 
 export class Copier {
@@ -93,7 +93,7 @@ export class Copier {
     const next =
       known?.sourceNext ?? (await firstOffsetOf(this.#options, queue, end, retriesOf !== null));
     const first = Math.min(next, known?.sourceFirst ?? next);
-    const follower = { ...place, first, next, turn: pLimit(1) };
+    const follower = { ...place, first, next, mutex: pLimit(1) };
     this.#anchors.resume(follower, known);
     if (known === null) await this.skipTo(follower, next);
     await this.confirm(follower);
@@ -103,9 +103,9 @@ export class Copier {
   /** RocketMQ may have replaced the messages of an idle queue, even if it has as many as before. */
   async confirm(follower: Follower): Promise<void> {
     // A step that is under way makes its own check.
-    if (follower.turn.activeCount > 0 || !this.#anchors.isDue(follower)) return;
+    if (follower.mutex.activeCount > 0 || !this.#anchors.isDue(follower)) return;
     // A topic may be fenced once it is imported. A new message in it ends the import with the remedy.
-    await unlessForbidden(follower.turn(() => this.#keepsPosition(follower, false)));
+    await unlessForbidden(follower.mutex(() => this.#keepsPosition(follower, false)));
   }
 
   /** Copies until the queue has caught up. @param goesOn returns false to end the copy early */
@@ -113,7 +113,7 @@ export class Copier {
     const { signal } = this.#options;
     let isCaughtUp = false;
     while (!isCaughtUp && !signal.aborted && goesOn())
-      isCaughtUp = await this.#steps(() => follower.turn(() => this.#step(follower)));
+      isCaughtUp = await this.#steps(() => follower.mutex(() => this.#step(follower)));
   }
 
   /** @returns whether a message came in time; false at once if too many queues wait already */

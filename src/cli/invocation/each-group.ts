@@ -28,7 +28,7 @@ export interface EachGroupOptions {
   readonly beginsAtCatalogue?: true;
 }
 
-export const IN_TURN: EachGroupOptions = { atOnceMax: 1 };
+export const SEQUENTIAL: EachGroupOptions = { atOnceMax: 1 };
 /** Options for work that reads whole logs. Groups may share machines. */
 export const FEW_AT_ONCE: EachGroupOptions = { atOnceMax: 4 };
 
@@ -139,7 +139,7 @@ export async function inGroups(
 class Sections {
   readonly #invocation: Invocation;
   readonly #names: readonly string[];
-  /** Output that waits for its turn, by position. null: the groups run in turn. */
+  /** Output that waits for earlier output, by position. null: the groups run in turn. */
   readonly #held: Map<number, (() => void)[]> | null;
   readonly #closed = new Set<number>();
   readonly #progress: Progress | null;

@@ -50,7 +50,7 @@ export async function sendMany(invocation: Invocation, sends: ManySends): Promis
   const startedAtMs = clock.monotonicMs();
   const progress = new Progress(stderr, clock, () => progressText(tally, sends.count, reasons));
   const messages = asyncOf(sends.messages);
-  const sendInTurn = async (): Promise<void> => {
+  const sendSerially = async (): Promise<void> => {
     while (!signal.aborted) {
       const { done, value: own } = await messages.next();
       if (done === true) return;
@@ -64,7 +64,7 @@ export async function sendMany(invocation: Invocation, sends: ManySends): Promis
   };
   const laneCount = Math.min(sends.inFlight, sends.count ?? sends.inFlight);
   // Wait for all lanes, so that nothing is sent after the error is reported.
-  const ends = await Promise.allSettled(Array.from({ length: laneCount }, sendInTurn));
+  const ends = await Promise.allSettled(Array.from({ length: laneCount }, sendSerially));
   progress.stop();
   const failed = ends.find((end) => end.status === 'rejected');
   if (failed !== undefined && !signal.aborted) {

@@ -39,16 +39,16 @@ export class GivenUp extends Error {
   override readonly name = 'GivenUp';
 }
 
-/** @param turn chooses among broker groups, followers and machines */
+/** @param rotation chooses among broker groups, followers and machines */
 export function victimsOf(
   { action, whom }: Fault,
   views: readonly NodeView[],
-  { breaker, turn }: { readonly breaker: Breaker | null; readonly turn: number },
+  { breaker, rotation }: { readonly breaker: Breaker | null; readonly rotation: number },
 ): readonly NodeView[] {
   const live = views.filter(({ state }) => state !== 'unreachable');
   if (whom === 'all') return live;
   const choice = live.filter(({ isLeader }) => isLeader === (whom === 'leader'));
-  const chosen = choice[turn % choice.length];
+  const chosen = choice[rotation % choice.length];
   if (chosen === undefined) return [];
   const hitsMachine = action !== 'transfer' && breaker?.hitsMachine(action) === true;
   return hitsMachine ? live.filter(({ host }) => host === chosen.host) : [chosen];
@@ -81,11 +81,12 @@ export class Injector {
   }
 
   /** @throws GivenUp */
-  async cause(fault: Fault, turn: number): Promise<void> {
+  async cause(fault: Fault, rotation: number): Promise<void> {
     const { breaker, cluster, machines, plan } = this.#stage;
     const { action, whom } = fault;
-    const views = cluster === null ? [] : victimsOf(fault, await cluster.look(), { breaker, turn });
-    const hosts = machines.filter((_, at) => whom === 'all' || at === turn % machines.length);
+    const views =
+      cluster === null ? [] : victimsOf(fault, await cluster.look(), { breaker, rotation });
+    const hosts = machines.filter((_, at) => whom === 'all' || at === rotation % machines.length);
     const victims =
       cluster === null ? hosts.map((host) => ({ node: host, host, group: '' })) : views;
     const [first] = victims;

@@ -163,8 +163,8 @@ export async function requireSafety(plan: ProvePlan, { breaker, cluster, file }:
   for (const [action, words] of file?.breaks ?? [])
     commandsFor([...words, ...(file?.restore ?? [])], action, cluster.nodes);
   for (const fault of partial) {
-    for (const turn of cluster.groups.keys()) {
-      const victims = victimsOf(fault, cluster.nodes, { breaker, turn });
+    for (const rotation of cluster.groups.keys()) {
+      const victims = victimsOf(fault, cluster.nodes, { breaker, rotation });
       const stopped = await cluster.stoppedWithout(victims);
       if (stopped.length === 0) continue;
       const names = namesText(victims.map(({ node }) => node));

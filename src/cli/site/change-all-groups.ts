@@ -7,7 +7,7 @@ import { runChange } from '../change/change.ts';
 import type { ChangeFlags, ChangeKind } from '../change/change-options.ts';
 import { checksText, type PlanOutcome, planText } from '../change/plan-output.ts';
 import { CliError, errorReportOf } from '../invocation/cli-error.ts';
-import { IN_TURN, inGroups } from '../invocation/each-group.ts';
+import { inGroups, SEQUENTIAL } from '../invocation/each-group.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
@@ -41,14 +41,14 @@ export async function changeAllGroups(
     names = error.groups;
   }
   if (flags.dryRun === true || (confirm === null && !isAllOrNone)) {
-    return inGroups(invocation, names, IN_TURN, (one) => runChange(one, change, flags, kind));
+    return inGroups(invocation, names, SEQUENTIAL, (one) => runChange(one, change, flags, kind));
   }
   const looks = await mapBounded(names, GROUPS_AT_ONCE_MAX, (name) =>
     lookAt(invocation, name, kind, flags),
   );
   if (isAllOrNone) requireAllAble(looks, kind);
   const isConfirmed = await confirmAll(invocation, looks, kind, flags);
-  const options = { ...IN_TURN, ...(isAllOrNone && { stopsAtFailure: true as const }) };
+  const options = { ...SEQUENTIAL, ...(isAllOrNone && { stopsAtFailure: true as const }) };
   const each = { ...kind, confirm: isConfirmed ? null : confirm };
   return inGroups(invocation, names, options, (one) => runChange(one, change, flags, each));
 }

@@ -16,7 +16,7 @@ export const switchOverVerb: Verb = {
   short: null,
   description: 'move every broker group to the region of its standbys; loses nothing',
   help: `The standbys of the region become the voters, and the voters become standbys.
-Both regions must be up. Broker groups take turns, and none begins unless all
+Both regions must be up. Broker groups go one by one, and none begins unless all
 can. If interrupted, rerun the command to resume. Name the old region to return.
 
 Examples:

@@ -56,7 +56,7 @@ interface Copy {
 }
 
 interface Entry extends Sending {
-  readonly turn: number;
+  readonly sequence: number;
   outcome: SendOutcome | null;
   mayRepeat: boolean;
   isDelivered: boolean;
@@ -88,7 +88,7 @@ export class Ledger {
   readonly #finished = { ids: [] as string[], count: 0 };
   readonly #finishedRetries = { ids: [] as string[], count: 0 };
   /** The latest delivered message of each message group. */
-  readonly #latest = new Map<string, { readonly id: string; readonly turn: number }>();
+  readonly #latest = new Map<string, { readonly id: string; readonly sequence: number }>();
 
   constructor(options: LedgerOptions) {
     this.#options = options;
@@ -103,7 +103,7 @@ export class Ledger {
     this.#entries.set(id, {
       dueAtMs,
       messageGroup,
-      turn: this.counts.sent++,
+      sequence: this.counts.sent++,
       outcome: null,
       mayRepeat: false,
       isDelivered: false,
@@ -173,7 +173,7 @@ export class Ledger {
   }
 
   #onFirstDelivery(id: string, entry: Entry, atMs: number): void {
-    const { dueAtMs = -Infinity, messageGroup, outcome, turn } = entry;
+    const { dueAtMs = -Infinity, messageGroup, outcome, sequence } = entry;
     entry.isDelivered = true;
     this.counts.delivered++;
     if (outcome === 'acknowledged') this.counts.owed--;
@@ -181,7 +181,8 @@ export class Ledger {
     if (atMs < dueAtMs) this.#find('early', id, `came ${Math.ceil(dueAtMs - atMs)} ms too early`);
     if (messageGroup === undefined) return;
     const latest = this.#latest.get(messageGroup);
-    if (latest === undefined || latest.turn < turn) this.#latest.set(messageGroup, { id, turn });
+    if (latest === undefined || latest.sequence < sequence)
+      this.#latest.set(messageGroup, { id, sequence });
     // A send without an answer may arrive after later ones.
     else if (outcome === 'acknowledged') this.#find('reordered', id, `came after ${latest.id}`);
   }

@@ -123,7 +123,7 @@ export class Loader {
   #perSecond = 0;
   #nextDueAtMs = 0;
   #answeredAtMs = 0;
-  #turn = 0;
+  #rotation = 0;
   #inFlightCount = 0;
   #repeatCount = 0;
   #lastError: string | null = null;
@@ -207,7 +207,7 @@ export class Loader {
   }
 
   async #sendNext(dueAtMs: number): Promise<void> {
-    const wanted = this.#topics[this.#turn++ % MIX_LENGTH];
+    const wanted = this.#topics[this.#rotation++ % MIX_LENGTH];
     const isBlocked = wanted?.type === 'ordered' && this.#freeGroups.length === 0;
     const topic = wanted === undefined || isBlocked ? this.#topics[0]! : wanted; // The first is plain.
     const isRepeat = topic.type === 'keyed' && this.#keysToRepeat.length > REPEAT_DISTANCE;

@@ -41,7 +41,7 @@ export class Routes {
   readonly #channels = new Map<string, NodeChannel>();
   readonly #known = new Map<string, KnownRoute>();
   readonly #renewals = new Map<string, Promise<readonly Place[]>>();
-  #turn = 0;
+  #rotation = 0;
 
   constructor(options: RoutesOptions) {
     this.#options = options;
@@ -69,15 +69,15 @@ export class Routes {
     { timeoutMs = this.#options.timeoutMs, attemptMs = ATTEMPT_MS_MAX, ...more }: CallTimes = {},
   ): Promise<Response> {
     let places = await this.placesOf(topic);
-    const first = this.#turn++;
+    const first = this.#rotation++;
     const deadlineAtMs = this.#options.clock.wallMs() + timeoutMs;
     const deadline = { deadlineAtMs, signal: more.signal };
     return this.#untilAnswered(deadline, async (round) => {
       if (round > 0) places = await this.#renewed(topic, places, deadline);
-      const inTurn = places.map((_place, at) => places[(first + at) % places.length]!); // within it
+      const rotated = places.map((_place, at) => places[(first + at) % places.length]!); // within it
       // A node has many queues. If it gives no answer, its other queues fail with it.
       const failed = new Map<string, unknown>();
-      return this.#round(inTurn, deadline, attemptMs, async (place, limits) => {
+      return this.#round(rotated, deadline, attemptMs, async (place, limits) => {
         const { address } = place;
         if (failed.has(address)) throw failed.get(address);
         try {

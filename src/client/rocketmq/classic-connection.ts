@@ -62,7 +62,7 @@ export class ClassicConnection {
   readonly address: string;
   readonly #world: SourceWorld;
   readonly #waiting = new Map<number, Waiting>();
-  readonly #turns = pLimit(IN_FLIGHT_MAX);
+  readonly #permits = pLimit(IN_FLIGHT_MAX);
   #lastBreak: SourceError | null = null;
   #isClosed = false;
   #stream: Duplex | null = null;
@@ -79,11 +79,11 @@ export class ClassicConnection {
     const breakBefore = this.#lastBreak;
     const send = async (): Promise<Frame> => {
       if (this.#isClosed) throw new SourceError(`the connection to ${this.address} is closed`);
-      // Otherwise each request that waited for its turn would wait for a dead server again.
+      // Otherwise each request that waited for a permit would wait for a dead server again.
       if (this.#lastBreak !== breakBefore) throw this.#lastBreak;
       return this.#send(code, fields, options);
     };
-    return options.isLongPoll === true ? send() : this.#turns(send);
+    return options.isLongPoll === true ? send() : this.#permits(send);
   }
 
   /** Changes after each break of the connection, during which the server may have restarted. */

@@ -58,8 +58,8 @@ export async function finish(
   untilMs: number,
 ): Promise<Finished | BrokerError> {
   const { actor, clock } = invocation.environment;
-  for (let turn = 0; ; turn++) {
-    const node = survivors[turn % survivors.length]!; // a plan has survivors
+  for (let rotation = 0; ; rotation++) {
+    const node = survivors[rotation % survivors.length]!; // a plan has survivors
     const answer = await ask(invocation, node, { kind: 'failOverFinish', to, actor, loss });
     if (!(answer instanceof BrokerError) || clock.monotonicMs() >= untilMs) return answer;
     if (answer.code !== 'busy' && answer.code !== 'timeout') return answer;
