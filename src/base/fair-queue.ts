@@ -1,4 +1,4 @@
-/** Work that waits. Users take turns, so the backlog of one does not delay another. */
+/** Work that waits. Users are served round-robin, so the backlog of one does not delay another. */
 
 interface Backlog<Key, Value> {
   readonly values: Map<Key, Value>;

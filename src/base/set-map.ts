@@ -26,8 +26,8 @@ export class SetMap<Value extends object> {
       this.#values.delete(key);
   }
 
-  /** Finds the first value that fits and moves it to the end, so that the values take turns. */
-  nextInTurn(key: string, fits: (value: Value) => boolean): Value | null {
+  /** Finds the first value that fits and moves it to the end, so that the values rotate. */
+  nextRoundRobin(key: string, fits: (value: Value) => boolean): Value | null {
     for (const value of this.get(key)) {
       if (!fits(value)) continue;
       this.delete(key, value);

@@ -43,7 +43,7 @@ export const IMPORT_LIMITS = {
 export const EXPANDING = {
   /** Several official gRPC clients read no message above 4 MiB, with its envelope. A larger body goes out as gzip. */
   grpcBodySizeBytesMax: 4 * MIB - 64 * KIB,
-  /** After this, an answer is sent with the bodies that are ready, so that other requests get their turn. */
+  /** After this, an answer is sent with the bodies that are ready, so that other requests are served. */
   answerMsMax: 100,
   /** A body that needs more CPU time counts as invalid: the largest valid one needs a fifth. */
   bodyCpuMsMax: 1_000,

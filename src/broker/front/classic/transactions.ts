@@ -106,7 +106,7 @@ export class ClassicProducers implements ProducerSource {
   check({ message, transactionId }: TransactionCheckRequest): boolean {
     const { messageId, producerGroup, storeTimestampMs, topic } = message;
     if (producerGroup === undefined) return false;
-    const producer = this.#members.producers.nextInTurn(producerGroup, (peer) =>
+    const producer = this.#members.producers.nextRoundRobin(producerGroup, (peer) =>
       mayPublish(this.#access, peer, topic, 'checkTransactionState'),
     );
     if (producer === null) return false;

@@ -17,7 +17,7 @@ export const heartbeat: Handler = async ({ body, language, version }, peer, envi
   const said = decodeHeartbeat(body);
   await environment.members.heard(peer, said);
   // Not awaited: a heartbeat does not wait for a leader.
-  void announceInTurn(said, peer, environment);
+  void announceSerially(said, peer, environment);
   return { ...OK, fields: { IS_SUPPORT_HEART_BEAT_V2: false, IS_SUB_CHANGE: true } };
 };
 
@@ -25,7 +25,7 @@ export const heartbeat: Handler = async ({ body, language, version }, peer, envi
 const nextAnnouncements = new WeakMap<Peer, Heartbeat | null>();
 
 /** One at a time for each connection, since no limit counts what goes on after the answer. */
-async function announceInTurn(
+async function announceSerially(
   said: Heartbeat,
   peer: Peer,
   environment: Environment,

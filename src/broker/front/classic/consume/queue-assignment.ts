@@ -32,7 +32,7 @@ export const queryAssignment: Handler = async ({ body }, peer, environment) => {
   });
   if (isForAll) return assignment(queues, 'PULL');
   const members = await membersFor(consumerGroup, peer, environment);
-  const divide = text(asked, 'strategyName') === 'AVG_BY_CIRCLE' ? queuesInTurn : ownQueues;
+  const divide = text(asked, 'strategyName') === 'AVG_BY_CIRCLE' ? queuesRoundRobin : ownQueues;
   const own = divide(members, text(asked, 'clientId'), queues.length);
   return assignment(
     queues.filter((_queue, at) => own.includes(at)),
@@ -123,7 +123,7 @@ export function ownQueues(
 }
 
 /** RocketMQ's AllocateMessageQueueAveragelyByCircle. The other strategies need parameters that only the client has. */
-function queuesInTurn(
+function queuesRoundRobin(
   members: readonly string[],
   clientId: string,
   queueCount: number,

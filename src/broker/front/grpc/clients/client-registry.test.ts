@@ -285,7 +285,7 @@ test('client ids without a stream are bounded for each user, and keep out no cli
   equal(registry.clientCount, 2);
 });
 
-test('the check of a transaction visits one producer, and they take turns', () => {
+test('the check of a transaction visits one producer, and they rotate', () => {
   const { registry } = setUp();
   for (let at = 0; at < 1_000; at++) {
     const stream = aStream(`10.0.0.1:${at}`);

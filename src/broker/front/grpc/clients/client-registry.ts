@@ -222,7 +222,7 @@ export class ClientRegistry {
   /** Tries the streams of such producers in turn, until `ask` returns true. */
   askProducer(topic: string, among: Producers, ask: (stream: ClientStream) => boolean): boolean {
     const isAsked = ({ streams }: Client) => [...streams.keys()].reverse().some(ask);
-    return this.#indexOf(among).nextInTurn(topic, isAsked) !== null;
+    return this.#indexOf(among).nextRoundRobin(topic, isAsked) !== null;
   }
 
   /** @throws StatusError when the user has too many clients without a stream. */

@@ -14,7 +14,7 @@ import { NodeId } from '../../../../base/units.ts';
 import type { MessageQueue } from '../../../../protocol/grpc-v2/types.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { CODE } from '../status-codes.ts';
-import { queuesInTurn } from './routes.ts';
+import { queuesRoundRobin } from './routes.ts';
 
 const [FIFO, DELAY, TRANSACTION] = [2, 3, 4];
 
@@ -28,7 +28,7 @@ describe('the order of the queues in a route', () => {
   test('names every broker in any run of as many entries as there are brokers', () => {
     fc.assert(
       fc.property(shape, ({ brokers, queueCount, startIndex }) => {
-        const queues = queuesInTurn(brokers, [...Array(queueCount).keys()]);
+        const queues = queuesRoundRobin(brokers, [...Array(queueCount).keys()]);
         const run = brokers.map((_, i) => queues[(startIndex + i) % queues.length]?.broker);
         deepEqual(new Set(run), new Set(brokers));
       }),
@@ -38,7 +38,7 @@ describe('the order of the queues in a route', () => {
   test('names every queue of every broker once', () => {
     fc.assert(
       fc.property(shape, ({ brokers, queueCount }) => {
-        const names = queuesInTurn(brokers, [...Array(queueCount).keys()]).map(
+        const names = queuesRoundRobin(brokers, [...Array(queueCount).keys()]).map(
           ({ id, broker }) => `${id} ${broker}`,
         );
         const want = brokers.flatMap((broker) =>

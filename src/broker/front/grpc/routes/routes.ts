@@ -65,7 +65,7 @@ export async function queryRoute(
     const permission = wirePermission(route.topic.permission & bits);
     const acceptMessageTypes = typesKnownTo(caller.software, route.topic.messageTypes);
     const brokers = brokersFor(environment, route, caller);
-    return queuesInTurn(brokers, queueIdsOf(route.topic)).map((queue) => ({
+    return queuesRoundRobin(brokers, queueIdsOf(route.topic)).map((queue) => ({
       ...queue,
       topic: request.topic,
       permission,
@@ -97,7 +97,7 @@ function queueIdsOf({ isFixed, ownedQueueIds = [], queueCount }: TopicView): rea
  * (Java, Go, Node, C#, C++). In this order both meet each node once before they meet one again:
  * any run of as many entries as there are brokers names every broker.
  */
-export function queuesInTurn<Broker>(
+export function queuesRoundRobin<Broker>(
   brokers: readonly Broker[],
   queueIds: readonly number[],
 ): readonly { readonly id: number; readonly broker: Broker }[] {

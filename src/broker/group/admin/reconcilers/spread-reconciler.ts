@@ -1,4 +1,4 @@
-/** Hands leadership over when it is this broker group's turn to even out the leaders of the cluster (ADR-25). */
+/** Hands leadership over when this broker group is the next to even out the leaders of the cluster (ADR-25). */
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import type { NodeId } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
@@ -12,7 +12,7 @@ export interface SpreadReconcilerOptions {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly brokerGroups: BrokerGroups;
-  /** Leaves a line in the audit trail whatever its outcome, so that the next turn is another group's. */
+  /** Leaves a line in the audit trail whatever its outcome, so that another group goes next. */
   readonly transfer: (to: NodeId) => Promise<void>;
 }
 

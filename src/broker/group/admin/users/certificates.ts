@@ -30,14 +30,15 @@ const CERTIFICATE_TEXT_LENGTH_MAX = 300;
 export function certificateHandlers(
   context: GroupContext,
 ): Handlers<'certificateRecord' | 'certificateRevoke' | 'certificateList'> {
-  const inTurn = (change: () => Promise<void>) => context.locks.withLock('certificates: ', change);
+  const withLock = (change: () => Promise<void>) =>
+    context.locks.withLock('certificates: ', change);
   return {
     certificateRecord: read(async (request) => {
-      await inTurn(() => record(context, request));
+      await withLock(() => record(context, request));
       return { kind: 'certificateRecorded' };
     }),
     certificateRevoke: read(async (request) => {
-      await inTurn(() => revoke(context, request));
+      await withLock(() => revoke(context, request));
       return { kind: 'certificateRevoked' };
     }),
     certificateList: read(() => ({

@@ -6,20 +6,20 @@ type Queues = Pick<TopicConfig, 'queueCount' | 'priorityQueues'>;
 
 /**
  * Round-robin over the queues that are not reserved for a priority.
- * @param turn any counter
+ * @param rotation any counter
  */
-export function plainQueueOf({ queueCount, priorityQueues }: Queues, turn: number): number {
-  let queueId = turn % (queueCount - priorityQueues.length);
+export function plainQueueOf({ queueCount, priorityQueues }: Queues, rotation: number): number {
+  let queueId = rotation % (queueCount - priorityQueues.length);
   // `priorityQueues` is in ascending order of queue id.
   for (const taken of priorityQueues) if (taken.queueId <= queueId) queueId++;
   return queueId;
 }
 
 /** Like {@link plainQueueOf}, but among fixed queues it prefers those that this broker group owns. */
-export function nearQueueOf(queues: Queues, layout: TopicLayout | null, turn: number): number {
-  if (!isFixed(layout)) return plainQueueOf(queues, turn);
+export function nearQueueOf(queues: Queues, layout: TopicLayout | null, rotation: number): number {
+  if (!isFixed(layout)) return plainQueueOf(queues, rotation);
   const owned = layout.queues.flatMap(({ open }, queueId) => (open === null ? [] : [queueId]));
-  return owned[turn % owned.length] ?? turn % layout.queues.length;
+  return owned[rotation % owned.length] ?? rotation % layout.queues.length;
 }
 
 /** The queue that the producer chose, corrected if it is out of range or reserved for a priority. */

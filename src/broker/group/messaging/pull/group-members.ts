@@ -89,7 +89,7 @@ export class GroupMemberTable {
   }
 
   /**
-   * Members subscribe to the retry topic from the start, and tools list groups by it. The missing ones take turns, since
+   * Members subscribe to the retry topic from the start, and tools list groups by it. The missing ones rotate, since
    * some can never be created.
    */
   #prepare(groups: readonly GroupMembers[]): void {

@@ -70,7 +70,7 @@ export class PutBack {
   }
 
   /**
-   * Resolves when the message has its turn in its queue, so that the next one can share its entry.
+   * Resolves when the message has its place in its queue, so that the next one can share its entry.
    * @throws BrokerError, as `stored` does
    */
   async begin(old: OldMessage): Promise<{ readonly stored: Promise<unknown> }> {

@@ -82,7 +82,7 @@ async function passCheck(
 export function producerHandlers(
   context: GroupContext,
 ): Handlers<'groupProducers' | 'groupTransactionCheck'> {
-  let turn = 0;
+  let rotation = 0;
   return {
     groupProducers: decided(async (request) => {
       const { ofTopic, ofGroup } = indexOf(await Promise.all(atNodes(context, request.topics)));
@@ -97,7 +97,7 @@ export function producerHandlers(
       const found = indexOf(await Promise.all(atNodes(context, [check.message.topic])));
       const places = placesFor(found, check.message) ?? [];
       // Producers that cannot answer must not get every check.
-      const first = turn++;
+      const first = rotation++;
       for (const at of places.keys()) {
         const { place } = places[(first + at) % places.length]!; // within the length
         if (await passCheck(context, place, check)) {

@@ -73,10 +73,10 @@ async function ownersOfNew(context: GroupContext, topic: string): Promise<readon
   if (fit.length === 0) {
     throw brokerError('noGroupForQueue');
   }
-  // Idle groups take turns, so that many small topics do not all go to the first.
+  // Idle groups rotate, so that many small topics do not all go to the first.
   const idle = fit.filter((group) => survey.heard.get(group)?.perMinute === 0);
-  const turn = context.state.topicCount() % Math.max(1, idle.length);
-  return [...idle.slice(turn), ...idle.slice(0, turn), ...fit.slice(idle.length)];
+  const rotation = context.state.topicCount() % Math.max(1, idle.length);
+  return [...idle.slice(rotation), ...idle.slice(0, rotation), ...fit.slice(idle.length)];
 }
 
 /** @param owners take the queues in turn; the first gives its name to classic clients */

@@ -104,7 +104,7 @@ export class Retirer {
       groups().ask(group, { kind: 'topicsInUse' }, MOVES.scanMs),
     );
     const [moves, waits, obstacles]: [Move[], Wait[], Wait[]] = [[], [...inUse.silences], []];
-    const turn = { count: 0 };
+    const rotation = { count: 0 };
     const [warnings, ofImports]: [string[], string[]] = [[], []];
     const { topics = [], orderedCount = 0 } = inUse.heard.get(leaving) ?? {};
     // A plan has to find every obstacle, and only an ordered topic can be one.
@@ -117,7 +117,7 @@ export class Retirer {
       const silences = all[0]?.survey.silences ?? [];
       if (silences.length > 0) return { moves, unlistedCount, waits: silences, obstacles };
       const lookAt = async (facts: TopicFacts) => {
-        return { facts, found: await this.#lookAt(facts, leaving, turn, starter?.begin) };
+        return { facts, found: await this.#lookAt(facts, leaving, rotation, starter?.begin) };
       };
       const lookAtAll = () => Promise.all(all.map(lookAt));
       for (const { facts, found } of await (starter?.page(lookAtAll) ?? lookAtAll())) {
@@ -148,7 +148,7 @@ export class Retirer {
   async #lookAt(
     facts: TopicFacts,
     leaving: string,
-    turn: { count: number },
+    rotation: { count: number },
     onMoves?: OnMoves,
   ): Promise<Look> {
     const { topic } = facts;
@@ -162,7 +162,7 @@ export class Retirer {
       };
     }
     try {
-      const moves = this.#movesOf(facts, leaving, turn);
+      const moves = this.#movesOf(facts, leaving, rotation);
       if (moves.length > 0) await onMoves?.(facts, moves);
       const { topicId, isClosed } = facts.held.get(leaving) ?? {};
       const isFixed = facts.placement.fixedCount > 0;
@@ -184,13 +184,13 @@ export class Retirer {
     }
   }
 
-  #movesOf(facts: TopicFacts, leaving: string, turn: { count: number }): readonly Move[] {
+  #movesOf(facts: TopicFacts, leaving: string, rotation: { count: number }): readonly Move[] {
     const isFixed = facts.placement.fixedCount > 0;
     const orderHome = orderHomeOf(facts);
     if (!isFixed && !facts.open.includes(leaving) && orderHome !== leaving) return [];
     const fit = fitGroups(this.#context, facts.survey).filter((group) => group !== leaving);
     const next = (): string => {
-      const group = fit[turn.count++ % fit.length];
+      const group = fit[rotation.count++ % fit.length];
       if (group === undefined) throw new BrokerError('busy', 'No broker group can take it now.');
       return group;
     };
