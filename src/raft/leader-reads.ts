@@ -34,7 +34,7 @@ export function startRead(state: CoreState, leader: LeaderState, tag: number): v
 export function confirmReads(state: CoreState, leader: LeaderState): void {
   if (leader.reads.waitingCount === 0) return;
   for (;;) {
-    // The loop ends: each turn confirms the reads of a round, and none arrive meanwhile.
+    // The loop ends: each pass confirms the reads of a round, and none arrive meanwhile.
     const own = leader.reads.round;
     const answered = agreedNumber(state.decidingSets, (voter) =>
       voter === state.self ? own : (leader.peers.get(voter)?.confirmedRound ?? 0),

@@ -116,7 +116,7 @@ export class RaftCore {
     return { index, term, fillerSizeBytes, physicalOffset };
   }
 
-  // These getters serve the fields that every turn reads, because the whole status is rebuilt on each call.
+  // These getters serve the fields that every cycle reads, because the whole status is rebuilt on each call.
 
   get term(): Term {
     return this.#state.term;

@@ -31,7 +31,7 @@ export interface ApplyLoopOptions {
   readonly clock: Clock;
   /** Runs after each entry, in order. */
   readonly onEntry: (entry: CommittedEntry, results: readonly RecordResult[]) => void;
-  /** There may be work: call `runSlice` in a turn of the driver. */
+  /** There may be work: call `runSlice` in a cycle of the driver. */
   readonly onReady: () => void;
   /** Asked after each read from disk (turns.ts). */
   readonly mustYield?: () => boolean;

@@ -14,15 +14,15 @@ import type { PersistEffect } from '../raft/effects.ts';
 import type { EntryDesc, SnapshotDesc } from '../raft/entry.ts';
 import type { CommitLog, LogBase, StoredEntry } from '../store/log/commit-log.ts';
 
-/** The bytes, from this turn, of the entries that the core asks to persist. */
-export interface TurnBytes {
+/** The bytes, from this cycle, of the entries that the core asks to persist. */
+export interface CycleBytes {
   /** The received entries, contiguous by index. */
   readonly received: readonly ReceivedEntry[];
-  /** The entry that this turn proposed, without its header (packer.ts). */
+  /** The entry that this cycle proposed, without its header (packer.ts). */
   readonly proposed: Uint8Array;
 }
 
-export const NO_TURN_BYTES: TurnBytes = { received: [], proposed: new Uint8Array(0) };
+export const NO_CYCLE_BYTES: CycleBytes = { received: [], proposed: new Uint8Array(0) };
 const NO_PAYLOAD = new Uint8Array(0);
 
 export class PersistRunner {
@@ -48,7 +48,7 @@ export class PersistRunner {
   }
 
   /** @param leaderCommit the commit index that own entries carry as evidence for recovery */
-  write(effect: PersistEffect, bytes: TurnBytes, leaderCommit: LogIndex): void {
+  write(effect: PersistEffect, bytes: CycleBytes, leaderCommit: LogIndex): void {
     this.#pendingCount++;
     this.#log.persist({
       hardState: effect.hardState,
@@ -65,7 +65,7 @@ export class PersistRunner {
 
   #storedEntries(
     effect: PersistEffect,
-    bytes: TurnBytes,
+    bytes: CycleBytes,
     leaderCommit: LogIndex,
   ): readonly StoredEntry[] {
     let prevHeaderCrc: number | null = null;

@@ -1,9 +1,9 @@
 /**
- * Runs the turns of a replica. A turn is an input, a step of the core, and its effects on log, peers and derived
+ * Runs the cycles of a replica. A cycle is an input, a step of the core, and its effects on log, peers and derived
  * state. The public operations are in replica-driver.ts.
  *
  * Invariants:
- * - One turn at a time. What happens during a turn waits for its end.
+ * - One cycle at a time. What happens during a cycle waits for its end.
  * - Persist effects reach the log in order; what waits for a persist is sent when it is durable.
  *
  * Sources: Raft thesis 10.2.1 (the leader writes and sends in parallel); hazards H14, H29.
@@ -29,20 +29,20 @@ import type { CommittedEntry, RecordResult } from '../store/state/derived-state.
 import { ApplyLoop } from './apply-loop.ts';
 import { Building } from './building.ts';
 import { CatchUpPace, urgencyOf } from './catch-up-pace.ts';
+import { ReplicaCycles } from './cycles.ts';
 import { EntrySender } from './entry-sender.ts';
 import { LOG_WRITES_PENDING_MAX } from './limits.ts';
 import { PackScheduler } from './pack-scheduler.ts';
 import { Packer } from './packer.ts';
 import { PeerPromises } from './peers/peer-promises.ts';
-import { NO_TURN_BYTES, PersistRunner, type TurnBytes } from './persist-runner.ts';
+import { type CycleBytes, NO_CYCLE_BYTES, PersistRunner } from './persist-runner.ts';
 import type { Proposals } from './proposals.ts';
 import type { ReplicaParts } from './replica-options.ts';
 import { SnapshotCoordinator } from './snapshot/snapshot-coordinator.ts';
 import { StateRebuilder } from './snapshot/state-rebuilder.ts';
-import { ReplicaTurns } from './turns.ts';
 
 /** An input waiting for its step. */
-interface TurnInput {
+interface CycleInput {
   readonly input: Input;
   /** Entries that came with a message. */
   readonly received: readonly ReceivedEntry[];
@@ -50,8 +50,8 @@ interface TurnInput {
   readonly due: readonly Envelope[];
 }
 
-/** Callbacks, each of which runs inside a turn. */
-export interface TurnEvents {
+/** Callbacks, each of which runs inside a cycle. */
+export interface CycleEvents {
   /** The core's role, term or leader changed. */
   readonly onRole: (role: Extract<Effect, { kind: 'role' }>) => void;
   readonly onMembership: (current: LoggedMembership) => void;
@@ -63,9 +63,9 @@ export interface TurnEvents {
   readonly onChangeResult: (result: ChangeResult) => void;
   readonly onFailOverResult: (result: FailOverResult) => void;
   readonly onFatal: (error: unknown) => void;
-  /** These two run outside of turns. */
+  /** These two run outside of cycles. */
   readonly beforeInput: () => void;
-  readonly afterTurn: () => void;
+  readonly afterCycle: () => void;
 }
 
 export interface RaftLoopOptions {
@@ -73,7 +73,7 @@ export interface RaftLoopOptions {
   readonly core: RaftCore;
   readonly proposals: Proposals;
   readonly mayServe: () => boolean;
-  readonly events: TurnEvents;
+  readonly events: CycleEvents;
 }
 
 const NONE: readonly never[] = [];
@@ -94,9 +94,9 @@ export class RaftLoop {
   readonly #pace: CatchUpPace;
   readonly #applyLoop: ApplyLoop;
   readonly #promises: PeerPromises;
-  #inbox: TurnInput[] = [];
-  #inTurn = false;
-  /** Set when queued proposals may be packed in the next turn. */
+  #inbox: CycleInput[] = [];
+  #inCycle = false;
+  /** Set when queued proposals may be packed in the next cycle. */
   #packDue = false;
   #lastIndexAtTick: LogIndex | null = null;
   #halted = false;
@@ -108,15 +108,19 @@ export class RaftLoop {
     this.#options = options;
     this.#core = core;
     this.building = new Building({ core, log, state, clock });
-    const turns = new ReplicaTurns(core, options.replica);
-    this.#rebuilder = this.#createRebuilder(turns);
+    const cycles = new ReplicaCycles(core, options.replica);
+    this.#rebuilder = this.#createRebuilder(cycles);
     this.snapshots = this.#createSnapshotCoordinator();
     this.#persistRunner = new PersistRunner(
       log,
       (snapshot) => this.#snapshotCoordinator.baseOf(snapshot),
       (effect) => this.#onDurable(effect),
     );
-    this.#pace = new CatchUpPace(clock, (peer) => urgencyOf(core.status(), peer), turns.copyYields);
+    this.#pace = new CatchUpPace(
+      clock,
+      (peer) => urgencyOf(core.status(), peer),
+      cycles.copyYields,
+    );
     const logIsFree = () => this.#persistRunner.pendingCount < LOG_WRITES_PENDING_MAX;
     this.packScheduler = new PackScheduler({
       clock,
@@ -156,8 +160,8 @@ export class RaftLoop {
       clock,
       onFatal,
       onEntry: events.onEntryApplied,
-      onReady: () => this.#turn(),
-      mustYield: () => this.building.isOwn && turns.buildYields(),
+      onReady: () => this.#cycle(),
+      mustYield: () => this.building.isOwn && cycles.buildYields(),
     });
   }
 
@@ -182,22 +186,22 @@ export class RaftLoop {
     });
   }
 
-  /** Gives the core an input: at once, or at the end of the turn that is running. */
-  feed(input: Input, { received = NONE, due = NONE }: Partial<TurnInput> = {}): void {
-    if (!this.#inTurn) this.#options.events.beforeInput();
+  /** Gives the core an input: at once, or at the end of the cycle that is running. */
+  feed(input: Input, { received = NONE, due = NONE }: Partial<CycleInput> = {}): void {
+    if (!this.#inCycle) this.#options.events.beforeInput();
     if (this.#halted) return;
     this.#inbox.push({ input, received, due });
-    this.#turn();
+    this.#cycle();
   }
 
   /** Packs queued proposals into entries, if possible. */
   pack(): void {
-    if (!this.#inTurn) this.#options.events.beforeInput();
+    if (!this.#inCycle) this.#options.events.beforeInput();
     this.#packDue = true;
-    this.#turn();
+    this.#cycle();
   }
 
-  /** Prevents further turns. */
+  /** Prevents further cycles. */
   halt(): void {
     this.#halted = true;
     this.#inbox = [];
@@ -213,13 +217,13 @@ export class RaftLoop {
   }
 
   /** Works until nothing is left to do at once. Sends and writes come before applying. */
-  #turn(): void {
-    if (this.#inTurn || this.#halted) return;
+  #cycle(): void {
+    if (this.#inCycle || this.#halted) return;
     const { replica, events } = this.#options;
-    this.#inTurn = true;
+    this.#inCycle = true;
     try {
       this.#drain();
-      // After a full slice, `hasWork` is false for the rest of this turn.
+      // After a full slice, `hasWork` is false for the rest of this cycle.
       while (this.#applyLoop.hasWork && this.#applyLoop.runSlice()) {
         const index = replica.state.appliedIndex;
         this.#pace.onApplied(index);
@@ -232,9 +236,9 @@ export class RaftLoop {
       // A bug, a damaged log or a failed disk: halt, and let the owner of the process decide.
       events.onFatal(error);
     } finally {
-      this.#inTurn = false;
+      this.#inCycle = false;
     }
-    events.afterTurn();
+    events.afterCycle();
   }
 
   #drain(): void {
@@ -242,7 +246,7 @@ export class RaftLoop {
       const next = this.#inbox.shift();
       if (next !== undefined) {
         for (const { to, message } of next.due) this.#sender.send(to, message);
-        this.#step(next.input, { received: next.received, proposed: NO_TURN_BYTES.proposed });
+        this.#step(next.input, { received: next.received, proposed: NO_CYCLE_BYTES.proposed });
       } else if (this.#packDue) {
         this.#packDue = false;
         this.packer.pack();
@@ -252,11 +256,11 @@ export class RaftLoop {
     }
   }
 
-  #step(input: Input, bytes: TurnBytes): void {
+  #step(input: Input, bytes: CycleBytes): void {
     if (input.kind === 'receive' && !this.#isAcceptable(input.from, input.message, bytes)) return;
     const effects = this.#core.step(input);
     if (input.kind === 'receive') this.#promises.observe(input.from, input.message);
-    // Writes first: then the bytes of what is sent in the same turn are in the cache.
+    // Writes first: then the bytes of what is sent in the same cycle are in the cache.
     for (const effect of effects) {
       if (effect.kind !== 'persist') continue;
       this.#persistRunner.write(effect, bytes, this.#core.commitIndex);
@@ -268,7 +272,7 @@ export class RaftLoop {
     this.building.onTick();
   }
 
-  #run(effect: Effect, { received }: TurnBytes): void {
+  #run(effect: Effect, { received }: CycleBytes): void {
     const { replica, events } = this.#options;
     switch (effect.kind) {
       case 'persist':
@@ -330,7 +334,7 @@ export class RaftLoop {
     return this.snapshots;
   }
 
-  #createRebuilder({ pauseBuild }: ReplicaTurns): StateRebuilder | null {
+  #createRebuilder({ pauseBuild }: ReplicaCycles): StateRebuilder | null {
     const { replica, events } = this.#options;
     const { snapshots, log, state, onEvent } = replica;
     if (snapshots === undefined) return null;
@@ -390,7 +394,7 @@ export class RaftLoop {
     if (effect.snapshot !== null) this.#snapshotCoordinator.onInstalled(effect.snapshot);
   }
 
-  #isAcceptable(from: NodeId, message: Message, { received }: TurnBytes): boolean {
+  #isAcceptable(from: NodeId, message: Message, { received }: CycleBytes): boolean {
     const { onEvent } = this.#options.replica;
     if (message.kind === 'installSnapshot') {
       if (this.snapshots?.accepts(message) === true) return true;

@@ -1,6 +1,6 @@
 /**
  * A running replica as the broker and operators see it: proposals, reads, leadership transfers, membership changes
- * and status. The work is done in turns (raft-loop.ts).
+ * and status. The work is done in cycles (raft-loop.ts).
  *
  * Invariants:
  * - Nothing is proposed before a no-op of the current term is applied here: only then are the counters of derived
@@ -123,7 +123,7 @@ export class ReplicaDriver implements RunningReplica {
         onFailOverResult: (result) => this.#operations.onFailOverResult(result),
         onFatal: (error) => this.#fail(error),
         beforeInput: () => this.#ticker.catchUp(),
-        afterTurn: () => this.#ticker.reschedule(),
+        afterCycle: () => this.#ticker.reschedule(),
       },
     });
     this.#tasks = new ReplicaTasks(clock);

@@ -224,7 +224,7 @@ export interface Replica {
     ifMembershipIndex: LogIndex,
   ): Promise<ChangeOutcome>;
 
-  /** Runs in the turn in which leadership is gained (after the no-op is applied) or lost. */
+  /** Runs in the cycle in which leadership is gained (after the no-op is applied) or lost. */
   onLeadership(listener: (leadership: Leadership | null) => void): void;
   /** Runs at every change of role, term or leader, and of `awaitsMigration`. */
   onRoleChange(listener: (status: ReplicaStatus) => void): void;

@@ -1,5 +1,5 @@
 /**
- * Coordinates taking, sending, receiving and installing snapshots, and compacting the log. Runs in the turns of the
+ * Coordinates taking, sending, receiving and installing snapshots, and compacting the log. Runs in the cycles of the
  * Raft loop.
  *
  * Invariant (H18): a snapshot replaces the log only if it is durable here, whole and verified.
