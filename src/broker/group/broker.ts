@@ -161,9 +161,9 @@ export class Broker {
     this.#pulling = pulling;
     this.freshness = freshnessOf(context, catalogue, options);
     this.#followerReads = new FollowerReads(context, pulling, this.freshness);
-    const { retries, turns } = pulling;
+    const { retries, ownership } = pulling;
     const deadLetterMover = new DeadLetterMover(context);
-    const receiving = new ReceiveMessage(context, { turns, retries, lite, deadLetterMover });
+    const receiving = new ReceiveMessage(context, { ownership, retries, lite, deadLetterMover });
     this.#receive = receiving;
     const renewer = new InvisibilityRenewer(context, deadLetterMover, receiving.suspects);
     const [purger, moves] = [new TopicPurger(context), new Moves(context)];
@@ -175,7 +175,7 @@ export class Broker {
     this.#tasks = [...own, retries, pulling.foreignCopies, this.archive, ...ofCatalogue];
 
     const sending = { ...context, claims, lite, meters: this.meters, keys: putBack.keys };
-    const deadLetters = new DeadLetters(context, putBack, turns);
+    const deadLetters = new DeadLetters(context, putBack, ownership);
     const handlers = withQuotas(sending, {
       ...produceHandlers(context, new SendMessage(sending)),
       ...lite.handlers(),
@@ -184,7 +184,7 @@ export class Broker {
       ...inboundHandlers(context, putBack.keys),
       ...transactionHandlers(context),
       ...consumeHandlers(context, { receiving, deadLetterMover, deadLetters, renewer }),
-      ...spanHandlers(context, pulling.turns),
+      ...spanHandlers(context, pulling.ownership),
       ...pulling.handlers(),
       ...pulling.retryHandlers(),
       ...this.#followerReads.handlers(),

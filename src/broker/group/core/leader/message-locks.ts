@@ -3,8 +3,8 @@
  * outdated ones; but a dead letter carries a copy that apply cannot take back, so it must not race an acknowledgement
  * or a redelivery.
  *
- * There is no deadlock: the holder of a message lock may wait for the consumer group's turn lock (pull/pull-turns.ts),
- * and the holder of a turn lock only for a lane of position-lanes.ts, which waits only for the log.
+ * There is no deadlock: the holder of a message lock may wait for the consumer group's ownership lock (pull/queue-ownership.ts),
+ * and the holder of an ownership lock only for a lane of position-lanes.ts, which waits only for the log.
  */
 
 import { assert } from '../../../../base/assert.ts';

@@ -52,7 +52,7 @@ import { shownOffsetOf } from '../../core/messages/shown-message.ts';
 import { groupNotFound } from '../../core/metadata/metadata.ts';
 import { storeAddressed } from '../pull/addressed-retry.ts';
 import { rewindUnseenMembers } from '../pull/position-commands.ts';
-import type { PullTurns } from '../pull/pull-turns.ts';
+import type { QueueOwnership } from '../pull/queue-ownership.ts';
 import {
   consumedTopicOf,
   formatDescent,
@@ -81,12 +81,12 @@ interface Letter {
 export class DeadLetters {
   readonly #context: GroupContext;
   readonly #putBack: PutBack;
-  readonly #turns: PullTurns;
+  readonly #ownership: QueueOwnership;
 
-  constructor(context: GroupContext, putBack: PutBack, turns: PullTurns) {
+  constructor(context: GroupContext, putBack: PutBack, ownership: QueueOwnership) {
     this.#context = context;
     this.#putBack = putBack;
-    this.#turns = turns;
+    this.#ownership = ownership;
   }
 
   /** @throws BrokerError groupNotFound, illegalGroup */
@@ -170,7 +170,7 @@ export class DeadLetters {
     const { copyTo, group } = order;
     const run = { term, sender, note };
     if (copyTo === null)
-      return this.#turns.whileReceiving(group, () => this.#redeliver(letter, group, run));
+      return this.#ownership.whileReceiving(group, () => this.#redeliver(letter, group, run));
     await this.#copy(letter, copyTo, run);
     return 'replayed';
   }

@@ -77,7 +77,7 @@ export class FollowerReads {
   /** The leader's side. A majority confirms both answers. */
   handlers(): Handlers<'readPosition' | 'pullPermit'> {
     const { clock, counters, state, time } = this.#context;
-    const { places, turns } = this.#pulling;
+    const { places, ownership } = this.#pulling;
     return {
       readPosition: read(async (request) => {
         const isUnread =
@@ -97,7 +97,7 @@ export class FollowerReads {
       }),
       pullPermit: read((queue) => {
         if (!places.isPlain(queue)) return NO_PERMIT;
-        turns.note(queue);
+        ownership.note(queue);
         const topicNumber = state.topicNumber(queue.topic);
         const { min: queueMin, next: queueEnd } = state.queueRange(queue.topic, queue.queueId);
         const nextPullAt =

@@ -31,7 +31,7 @@ import { polledMessageOf } from '../../core/messages/shown-message.ts';
 import { groupNotFound, topicNotFound } from '../../core/metadata/metadata.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
-import type { PullTurns } from '../pull/pull-turns.ts';
+import type { QueueOwnership } from '../pull/queue-ownership.ts';
 import { passesGate } from './delivery-plan.ts';
 import type { LostAnswers } from './lost-answers.ts';
 import type { Closed, OrderGate } from './order-gate.ts';
@@ -55,7 +55,7 @@ export interface PopDispatcherOptions {
   readonly orderGate: OrderGate;
   readonly suspects: Suspects;
   readonly trials: Trials;
-  readonly turns: Pick<PullTurns, 'giveBackIfSilent'>;
+  readonly ownership: Pick<QueueOwnership, 'giveBackIfSilent'>;
   readonly lite: Pick<LiteTopics, 'orderKeysFor'>;
   readonly nextDeliveryId: (term: Term, isClassic: boolean, crashCount: number) => string;
   /** Called when no poll waits any more. */
@@ -198,9 +198,9 @@ export class PopDispatcher {
 
   /** Pull members may leave while the polls wait. @returns the time until the next turn */
   #askForPulledQueues(): number {
-    const { group, topic, turns } = this.#options;
+    const { group, topic, ownership } = this.#options;
     if (this.#context.state.pulling.queues(group, topic).size === 0) return Infinity;
-    if ([...this.#polls].some(({ isOwn }) => !isOwn)) turns.giveBackIfSilent(group, topic);
+    if ([...this.#polls].some(({ isOwn }) => !isOwn)) ownership.giveBackIfSilent(group, topic);
     return PULL_LIMITS.recheckMs;
   }
 

@@ -26,7 +26,7 @@ import { PERMISSION, topicNotFound, topicNotReadable } from '../../core/metadata
 import { RecentPollers } from '../activity/recent-pollers.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
-import type { PullTurns } from '../pull/pull-turns.ts';
+import type { QueueOwnership } from '../pull/queue-ownership.ts';
 import type { UnreadRetries } from '../pull/unread-retries.ts';
 import { LostAnswers } from './lost-answers.ts';
 import { OrderGate } from './order-gate.ts';
@@ -36,7 +36,7 @@ import { Suspects } from './suspects.ts';
 import { Trials } from './trials.ts';
 
 export interface ReceiveMessageOptions {
-  readonly turns: PullTurns;
+  readonly ownership: QueueOwnership;
   readonly retries: UnreadRetries;
   readonly lite: LiteTopics;
   readonly deadLetterMover: DeadLetterMover;
@@ -89,7 +89,7 @@ export class ReceiveMessage {
     context: ReceiveContext & { readonly isRetry: boolean },
   ): Promise<Received> {
     const { replica, metadata, clients, subscriptions } = this.#context;
-    const { retries, turns, lite } = this.#options;
+    const { retries, ownership, lite } = this.#options;
     checkReceive(asked);
     const matcher = this.#matchers.of(asked);
     const skipEnd = matcher.takesAll ? Infinity : this.#skipEndOf(asked, context.isRetry);
@@ -105,7 +105,7 @@ export class ReceiveMessage {
     await metadata.groupForReceive(request.group);
     const traits = request.isInQueueOrder === true ? TRAIT.orderly : 0;
     await this.#context.subscribers.share(request.group, request.topic, traits);
-    turns.giveBackIfSilent(request.group, request.topic);
+    ownership.giveBackIfSilent(request.group, request.topic);
     retries.onPoll(request.group);
     subscriptions.polled(request, matcher.condition);
     for (;;) {
@@ -233,7 +233,7 @@ export class ReceiveMessage {
     if (known !== undefined) return known;
     const dispatcher = new PopDispatcher(this.#context, {
       lite: this.#options.lite,
-      turns: this.#options.turns,
+      ownership: this.#options.ownership,
       deadLetterMover: this.#options.deadLetterMover,
       group,
       topic,

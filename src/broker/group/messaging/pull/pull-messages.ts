@@ -31,7 +31,7 @@ import {
   skipEndOf,
   spanEndOf,
 } from './pull-scan.ts';
-import type { PullTurns } from './pull-turns.ts';
+import type { QueueOwnership } from './queue-ownership.ts';
 import type { QueueReader } from './queue-reader.ts';
 import { rewindBroadcaster } from './reused-offsets.ts';
 import { requireCheckedTopic } from './topic-numbers.ts';
@@ -40,7 +40,7 @@ type Wake = (error?: Error) => void;
 
 export class PullMessages {
   readonly #context: GroupContext;
-  readonly #turns: PullTurns;
+  readonly #ownership: QueueOwnership;
   readonly #reader: QueueReader;
   readonly #places: PullPlaces;
   readonly #gate: ConversionGate;
@@ -48,9 +48,14 @@ export class PullMessages {
   readonly #waiting = new Map<string, Map<number, Set<Wake>>>();
   readonly #room = new WaitingRoom(LEADER_SHARES.pulls);
 
-  constructor(context: GroupContext, turns: PullTurns, reader: QueueReader, places: PullPlaces) {
+  constructor(
+    context: GroupContext,
+    ownership: QueueOwnership,
+    reader: QueueReader,
+    places: PullPlaces,
+  ) {
     this.#context = context;
-    this.#turns = turns;
+    this.#ownership = ownership;
     this.#reader = reader;
     this.#places = places;
     this.#gate = new ConversionGate(context);
@@ -68,7 +73,7 @@ export class PullMessages {
     // A repeated pull may have waited for long at another leader.
     const arrivalEnd = replica.state.queueRange(request.topic, request.queueId).next;
     const skipEnd = call.isRetry ? 0 : skipEndOf(replica.state, request);
-    this.#turns.onArrival(request);
+    this.#ownership.onArrival(request);
     if (request.group !== TOOLS_GROUP) await metadata.groupForReceive(request.group);
     const waitMs = Math.min(request.waitMs, call.remainingMs - CONSUME_LIMITS.answerMarginMs);
     const untilMs = clock.monotonicMs() + waitMs;
@@ -133,7 +138,7 @@ export class PullMessages {
       else if (from < end) pauseMs = 0;
       await this.somethingNew(request, pauseMs, call.signal);
       // The pull of a member that has left would take its queue back from pop consumers.
-      if (this.#turns.isAbandoned(request)) return this.#answer(request, 'nothingNew', from);
+      if (this.#ownership.isAbandoned(request)) return this.#answer(request, 'nothingNew', from);
     }
   }
 
@@ -214,11 +219,11 @@ export class PullMessages {
     const intent = { kind: 'pull', queueId, at: from, member: nameOf(request), judge } as const;
     let outcome = decide(this.#context, request, intent);
     if (outcome.isPastEnd !== true && outcome.verdict?.kind !== 'askChain')
-      this.#turns.note(request);
+      this.#ownership.note(request);
     // Most pulls write nothing, and need not wait for those that do.
     if (outcome.commands.length > 0) {
       const { epoch } = state.pulling.epoch(request);
-      outcome = await this.#turns.begin(request, intent);
+      outcome = await this.#ownership.begin(request, intent);
       // The end of a reset from below feature level 5 begins the first epoch, which the member has yet to enter.
       const isFirstEpoch = epoch === 0 && state.pulling.epoch(request).epoch > 0;
       if (isFirstEpoch && outcome.verdict?.kind === 'enter') return this.#redirect(request, from);

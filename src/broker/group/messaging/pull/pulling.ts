@@ -33,9 +33,9 @@ import { writePosition } from './position-commands.ts';
 import { PullMessages } from './pull-messages.ts';
 import { PullPlaces } from './pull-places.ts';
 import { savedOffsetOf } from './pull-scan.ts';
-import { PullTurns } from './pull-turns.ts';
 import { lockQueues } from './queue-locks.ts';
 import { QueueNames } from './queue-names.ts';
+import { QueueOwnership } from './queue-ownership.ts';
 import { QueueReader } from './queue-reader.ts';
 import { RetryHandOver } from './retry-hand-over.ts';
 import {
@@ -63,7 +63,7 @@ type Kind =
   | 'popMode';
 
 export class Pulling {
-  readonly turns: PullTurns;
+  readonly ownership: QueueOwnership;
   readonly retries: UnreadRetries;
   readonly foreignCopies: ForeignCopies;
   readonly sendingBack: SendBack;
@@ -79,17 +79,17 @@ export class Pulling {
   constructor(context: GroupContext, meters: Meters, putBack: PutBack, lags: LagWatch) {
     this.#context = context;
     this.#members = new GroupMemberTable(context);
-    this.turns = new PullTurns(context, this.#members, (group, topic) => {
+    this.ownership = new QueueOwnership(context, this.#members, (group, topic) => {
       context.wake(group, topic);
       this.#handOver.begin(group);
     });
-    this.#handOver = new RetryHandOver(context, this.turns, putBack);
-    this.retries = new UnreadRetries(context, this.turns, this.#handOver);
+    this.#handOver = new RetryHandOver(context, this.ownership, putBack);
+    this.retries = new UnreadRetries(context, this.ownership, this.#handOver);
     this.foreignCopies = new ForeignCopies(context, lags);
     this.sendingBack = new SendBack(context);
     this.reader = new QueueReader(context);
     this.places = new PullPlaces(context, this.reader, meters);
-    this.pulls = new PullMessages(context, this.turns, this.reader, this.places);
+    this.pulls = new PullMessages(context, this.ownership, this.reader, this.places);
     this.#names = new QueueNames(context);
     this.#starts = new ClusterStarts(context);
     watchInheritance(context);
@@ -129,7 +129,7 @@ export class Pulling {
         await subscribers.announce(group, topics);
         const [topic = ''] = topics;
         for (const queueId of new Set(pulledQueueIds))
-          await expectMembers(this.#context, this.turns, { group, topic, queueId });
+          await expectMembers(this.#context, this.ownership, { group, topic, queueId });
         for (const queueId of new Set(resetQueueIds))
           await expectReset(this.#context, { group, topic, queueId });
         return { kind: 'subscribed' };
@@ -146,7 +146,7 @@ export class Pulling {
         };
       }),
       membersReport: decided(({ bootId, groups, leftGroups = [] }) => {
-        for (const group of leftGroups) this.turns.onLeft(group);
+        for (const group of leftGroups) this.ownership.onLeft(group);
         return { kind: 'members', groups: this.#members.report(bootId, groups) };
       }),
       sendBack: decided(async (request) => ({
@@ -190,7 +190,7 @@ export class Pulling {
     await formerOwners.check(request, queueOffset);
     await fence.noteSave(request);
     // A member with slow listeners stops pulling its retries, but goes on saving their offset.
-    if (groupOfRetryTopic(topic) === group) this.turns.note(request);
+    if (groupOfRetryTopic(topic) === group) this.ownership.note(request);
     const judge = () => fence.judgeSave(request, queueOffset);
     const isLeftOut = () => this.foreignCopies.arePassedFrom(request, queueOffset);
     const intent = { kind: 'save', queueId, at: queueOffset, judge, isLeftOut } as const;
@@ -266,7 +266,7 @@ export class Pulling {
 
   /** Called on every change of leadership. */
   reset(): void {
-    this.turns.reset();
+    this.ownership.reset();
     this.#members.reset();
     this.places.newcomers.forget();
   }

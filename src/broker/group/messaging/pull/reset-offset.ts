@@ -16,7 +16,7 @@ import type { GroupContext } from '../../core/context.ts';
 import { firstStoredFrom } from '../../core/messages/queues.ts';
 import { groupNotFound, topicNotFound } from '../../core/metadata/metadata.ts';
 import { type ResetPlan, writePosition } from './position-commands.ts';
-import type { PullTurns } from './pull-turns.ts';
+import type { QueueOwnership } from './queue-ownership.ts';
 import { type Skip, skipRetries } from './skipped-retries.ts';
 
 type Plan = Skip & ResetPlan;
@@ -27,7 +27,7 @@ type Plan = Skip & ResetPlan;
  */
 export async function resetOffset(
   context: GroupContext,
-  turns: PullTurns,
+  ownership: QueueOwnership,
   request: ResetOffsetRequest,
   signal: AbortSignal,
 ): Promise<readonly QueueReset[]> {
@@ -38,7 +38,7 @@ export async function resetOffset(
   };
   const resets = request.dryRun
     ? planNow().resets
-    : await applyReset(context, turns, request, planNow);
+    : await applyReset(context, ownership, request, planNow);
   return resets.map(({ queueId, from, to }) => {
     const queue = context.state.shownQueue(request.topic, queueId);
     return { queueId, from: queue.shown(from), to: queue.shown(to) };
@@ -48,14 +48,15 @@ export async function resetOffset(
 /** Waits for an earlier reset, which might otherwise skip the retries of messages that this one brings back. */
 export function applyReset(
   context: GroupContext,
-  turns: PullTurns,
+  ownership: QueueOwnership,
   { group, topic }: Pick<Plan, 'group' | 'topic'>,
   planNow: () => Plan,
 ): Promise<readonly QueueReset[]> {
   return context.locks.withLock(`whole reset of ${group} in ${topic}`, async () => {
     // Retries are skipped first: once the offsets have moved, a repeated request could not tell that it skips messages.
     let plan = planNow();
-    if (context.state.topic(retryTopicOf(group)) !== null) await skipRetries(context, turns, plan);
+    if (context.state.topic(retryTopicOf(group)) !== null)
+      await skipRetries(context, ownership, plan);
     const planAgain = (): Plan => {
       plan = planNow();
       return plan;
@@ -65,7 +66,7 @@ export function applyReset(
     if (commands.length > 0) context.wake(group, topic);
     if (commands.some(({ kind }) => kind === 'queueReset')) context.wakePulls(topic);
     // This second pass covers the messages that members sent back meanwhile.
-    await skipRetries(context, turns, plan);
+    await skipRetries(context, ownership, plan);
     return plan.resets;
   });
 }

@@ -5,7 +5,7 @@
  *
  * Invariants:
  * - A copy is handed over once: its mark is applied together with the outcome.
- * - No member starts to pull meanwhile (PullTurns.whileReceiving).
+ * - No member starts to pull meanwhile (QueueOwnership.whileReceiving).
  */
 
 import { assert } from '../../../../base/assert.ts';
@@ -30,7 +30,7 @@ import type { PutBack } from '../put-back/put-back.ts';
 import type { MarkedCopy } from '../put-back/store-copy.ts';
 import { storeAddressed } from './addressed-retry.ts';
 import { rewindUnseenMembers, writePosition } from './position-commands.ts';
-import type { PullTurns } from './pull-turns.ts';
+import type { QueueOwnership } from './queue-ownership.ts';
 import { consumedTopicOf, isLeftBehind, namesOriginal, originalOf } from './retry-copy.ts';
 
 /** A message in the retry topic. */
@@ -49,15 +49,15 @@ const RUN_ID = 'retry';
 
 export class RetryHandOver {
   readonly #context: GroupContext;
-  readonly #turns: PullTurns;
+  readonly #ownership: QueueOwnership;
   readonly #putBack: PutBack;
   readonly #running = new Set<string>();
   /** For each consumer group, the topics whose retries no member will read (unread-retries.ts). */
   readonly #givenUp = new Map<string, ReadonlySet<string>>();
 
-  constructor(context: GroupContext, turns: PullTurns, putBack: PutBack) {
+  constructor(context: GroupContext, ownership: QueueOwnership, putBack: PutBack) {
     this.#context = context;
-    this.#turns = turns;
+    this.#ownership = ownership;
     this.#putBack = putBack;
   }
 
@@ -67,14 +67,14 @@ export class RetryHandOver {
     const topic = retryTopicOf(group);
     if (replica.leadership() === null || this.#running.has(group)) return;
     if (replica.state.topic(topic) === null) return;
-    this.#turns.giveBackIfSilent(group, topic);
+    this.#ownership.giveBackIfSilent(group, topic);
     if (this.#next(group) === null) return;
     this.#running.add(group);
     runInBackground(async () => {
       try {
         for (let next = this.#next(group); next !== null; next = this.#next(group)) {
           const queue = next;
-          if (!(await this.#turns.whileReceiving(group, () => this.#handOver(queue)))) return;
+          if (!(await this.#ownership.whileReceiving(group, () => this.#handOver(queue)))) return;
         }
       } finally {
         this.#running.delete(group);
@@ -131,7 +131,7 @@ export class RetryHandOver {
       if (copy === null) continue;
       if (!this.#isGivenUp(copy) && replica.state.pulling.queues(group, copy.origin).size > 0) {
         // The original's topic may never be polled again, and this copy would block the copies of all other topics.
-        this.#turns.giveBackIfSilent(group, copy.origin);
+        this.#ownership.giveBackIfSilent(group, copy.origin);
         break;
       }
       copies.push(copy);

@@ -35,7 +35,7 @@ export interface Skip {
 /** Handles held copies first, so that a copy that becomes due meanwhile is found in the queue. */
 export async function skipRetries(
   context: GroupContext,
-  turns: { whileReceiving<T>(group: string, act: () => Promise<T>): Promise<T> },
+  ownership: { whileReceiving<T>(group: string, act: () => Promise<T>): Promise<T> },
   skip: Skip,
 ): Promise<void> {
   const { replica } = context;
@@ -48,7 +48,7 @@ export async function skipRetries(
     let from = replica.state.inFlightOf(skip.group, topic, queueId).nextOffset;
     for (; from < end; from = advance(from, LIMITS.batchCountMax)) {
       const first = { topic, queueId, queueOffset: from };
-      await turns.whileReceiving(skip.group, () => skipQueued(context, skip, first));
+      await ownership.whileReceiving(skip.group, () => skipQueued(context, skip, first));
     }
   }
 }

@@ -16,17 +16,17 @@ import { whileInEpoch } from './member-fence.ts';
 import { writePosition } from './position-commands.ts';
 import type { PullPlaces } from './pull-places.ts';
 import { hasOffset, resetOf } from './pull-scan.ts';
-import type { PullTurns } from './pull-turns.ts';
+import type { QueueOwnership } from './queue-ownership.ts';
 
 interface Services {
   readonly foreignCopies: ForeignCopies;
   readonly places: PullPlaces;
-  readonly turns: PullTurns;
+  readonly ownership: QueueOwnership;
 }
 
 export async function putAtSpans(
   context: GroupContext,
-  { foreignCopies, places, turns }: Services,
+  { foreignCopies, places, ownership }: Services,
   { own }: QueueLayout,
   request: OffsetPutRequest,
 ): Promise<AnswerTo<OffsetPutRequest>> {
@@ -67,16 +67,16 @@ export async function putAtSpans(
     }
     // Pop consumers may be ahead in a span that no pull has reached.
     if (before === undefined && !state.pulling.isPulled(request)) {
-      await expectMembers(context, turns, request);
+      await expectMembers(context, ownership, request);
       return kept;
     }
-    turns.note(request);
+    ownership.note(request);
     // The member has never pulled here, so it has not consumed what pop consumers have left.
-    const { movedTo } = await turns.begin(request, { kind: 'start', ...step });
+    const { movedTo } = await ownership.begin(request, { kind: 'start', ...step });
     if (movedTo !== undefined) return kept;
   } else if (queueOffset === min) {
     // A member that was sent here from before the span asks for this offset next, and a plain save would write nothing.
-    await expectMembers(context, turns, request);
+    await expectMembers(context, ownership, request);
   }
   // A save before a later span takes the group back to an earlier one.
   const isLeftOut = () => isInside && foreignCopies.arePassedFrom(request, queueOffset);
@@ -110,7 +110,7 @@ async function withdrawRelease(
  */
 export async function expectMembers(
   { state }: GroupContext,
-  turns: PullTurns,
+  ownership: QueueOwnership,
   queue: GroupQueue,
 ): Promise<void> {
   const { group, topic, queueId } = queue;
@@ -118,5 +118,5 @@ export async function expectMembers(
   if (!isKnown || hasOffset(state, queue)) return;
   const at = state.queueRange(topic, queueId).min;
   const isStillWanted = () => !hasOffset(state, queue);
-  await turns.begin(queue, { kind: 'start', queueId, at, isStillWanted });
+  await ownership.begin(queue, { kind: 'start', queueId, at, isStillWanted });
 }

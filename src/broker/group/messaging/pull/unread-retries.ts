@@ -19,7 +19,7 @@ import { forEachInSlices } from '../../../common/slices.ts';
 import { type GroupContext, type LeaderTask, otherBrokerGroups } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 import { isExporting } from '../../core/metadata/export-backlog.ts';
-import type { PullTurns } from './pull-turns.ts';
+import type { QueueOwnership } from './queue-ownership.ts';
 import type { RetryHandOver } from './retry-hand-over.ts';
 import { UNREAD_RETRIES as LIMITS } from './retry-limits.ts';
 
@@ -30,16 +30,16 @@ interface Readers {
 
 export class UnreadRetries implements LeaderTask {
   readonly #context: GroupContext;
-  readonly #turns: PullTurns;
+  readonly #ownership: QueueOwnership;
   readonly #handOver: RetryHandOver;
   readonly #polledAtMs = new LruCache<string, number>(PULL_LIMITS.rememberedMax);
   /** For each consumer group with a backlog, since when its members have pulled only other topics; null if they do not. */
   readonly #watched = new Map<string, number | null>();
   readonly #checks: PeriodicTask;
 
-  constructor(context: GroupContext, turns: PullTurns, handOver: RetryHandOver) {
+  constructor(context: GroupContext, ownership: QueueOwnership, handOver: RetryHandOver) {
     this.#context = context;
-    this.#turns = turns;
+    this.#ownership = ownership;
     this.#handOver = handOver;
     this.#checks = new PeriodicTask(context.clock, () => this.#checkAll());
   }
@@ -77,7 +77,9 @@ export class UnreadRetries implements LeaderTask {
     const { clock, state } = this.#context;
     checkGroupName(group);
     const silentMs = clock.monotonicMs() - (this.#polledAtMs.get(group) ?? -Infinity);
-    const pulledTopics = state.topicsOf(group).filter((each) => this.#turns.isActive(group, each));
+    const pulledTopics = state
+      .topicsOf(group)
+      .filter((each) => this.#ownership.isActive(group, each));
     return { isPolled: silentMs < PULL_LIMITS.silenceMsMax, pulledTopics };
   }
 
@@ -105,7 +107,7 @@ export class UnreadRetries implements LeaderTask {
   async #check(group: string): Promise<void> {
     if (!this.#handOver.hasBacklog(group)) return this.#forget(group);
     const retryTopic = retryTopicOf(group);
-    const isReadHere = this.#turns.isActive(group, retryTopic);
+    const isReadHere = this.#ownership.isActive(group, retryTopic);
     const answers = [this.readersOf(group), ...(isReadHere ? [] : await this.#askOthers(group))];
     if (!this.#watched.has(group)) return;
     const pulled = answers.flatMap((each) => each?.pulledTopics ?? []);

@@ -24,7 +24,7 @@ import type { GroupContext } from '../../core/context.ts';
 import { spanResetKey } from '../../core/leader/message-locks.ts';
 import { requireSameItems } from '../../core/metadata/item-ids.ts';
 import { linksBefore } from '../../core/metadata/span-links.ts';
-import type { PullTurns } from '../../messaging/pull/pull-turns.ts';
+import type { QueueOwnership } from '../../messaging/pull/queue-ownership.ts';
 import { applyReset, isNow, queuesToReset } from '../../messaging/pull/reset-offset.ts';
 import { firstAmbiguous } from '../../messaging/pull/reused-offsets.ts';
 import { requireLayout } from './span-states.ts';
@@ -188,7 +188,7 @@ async function ask<R extends BrokerRequest>(
 /** Applies this broker group's part of a reset. */
 export async function resetSpans(
   context: GroupContext,
-  turns: PullTurns,
+  ownership: QueueOwnership,
   request: SpanResetRequest,
   signal: AbortSignal,
 ): Promise<void> {
@@ -205,7 +205,7 @@ export async function resetSpans(
     );
     if (queues.length === 0) return;
     const also = [{ kind: 'spanReset', group, topic, queues }] as const;
-    await applyReset(context, turns, request, () => {
+    await applyReset(context, ownership, request, () => {
       requireCaller(signal);
       const resets = queues.map(({ isSkipping, queueId, resetTo }) => {
         const { min, next } = state.queueRange(topic, queueId);

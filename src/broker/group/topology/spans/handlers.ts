@@ -6,7 +6,7 @@ import type { GroupContext } from '../../core/context.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
 import { rejoinWaitOf } from '../../core/leader/rejoin-wait.ts';
 import { fenced, idsOf } from '../../core/metadata/item-ids.ts';
-import type { PullTurns } from '../../messaging/pull/pull-turns.ts';
+import type { QueueOwnership } from '../../messaging/pull/queue-ownership.ts';
 import { resetOffset } from '../../messaging/pull/reset-offset.ts';
 import { resetFixed, resetSpans } from './fixed-reset.ts';
 import { spanStatesOf } from './span-states.ts';
@@ -14,7 +14,7 @@ import { recordSubscriptions } from './subscriptions.ts';
 
 export function spanHandlers(
   context: GroupContext,
-  turns: PullTurns,
+  ownership: QueueOwnership,
 ): Handlers<'resetOffset' | 'spanStates' | 'spanReset' | 'subscriptionsTell'> {
   const { state } = context;
   return {
@@ -22,7 +22,7 @@ export function spanHandlers(
       const [own, layout] = [fenced(context, request), state.layout(request.topic)];
       const ids = request.dryRun && { ids: idsOf(context, request) };
       if (isFixed(layout)) return { ...(await resetFixed(own, layout, request, signal)), ...ids };
-      const queues = await resetOffset(own, turns, request, signal);
+      const queues = await resetOffset(own, ownership, request, signal);
       return { kind: 'offsetReset', queues, ...ids };
     }),
     spanStates: read((request) => {
@@ -34,7 +34,7 @@ export function spanHandlers(
       return { kind: 'spanStates', spans, ...ids };
     }),
     spanReset: read(async (request, { signal }) => {
-      await resetSpans(fenced(context, request), turns, request, signal);
+      await resetSpans(fenced(context, request), ownership, request, signal);
       return { kind: 'spansReset' };
     }),
     subscriptionsTell: read(async (request) => ({

@@ -15,7 +15,7 @@ import type { GroupQueue } from '../../core/messages/queues.ts';
 import type { GroupMemberTable } from './group-members.ts';
 import { type Intent, type Outcome, writePosition } from './position-commands.ts';
 
-export class PullTurns {
+export class QueueOwnership {
   readonly #context: GroupContext;
   readonly #members: GroupMemberTable;
   readonly #wake: (group: string, topic: string) => void;
@@ -80,7 +80,7 @@ export class PullTurns {
     const isPulled = () => state.pulling.isPulled(queue);
     if (isPulled()) {
       if (intent.kind === 'start') return { commands: [] };
-      // An entry need not wait for its turn, unless the queue is given back first.
+      // An entry need not wait for the ownership lock, unless the queue is given back first.
       const outcome = await write({ ...intent, isStillWanted: isPulled });
       if (outcome.verdict !== undefined) return outcome;
     }
@@ -94,7 +94,7 @@ export class PullTurns {
 
   /** Runs `act` while no member can start to pull. */
   whileReceiving<T>(group: string, act: () => Promise<T>): Promise<T> {
-    return this.#context.locks.withLock(`turns of ${group}`, act);
+    return this.#context.locks.withLock(`ownership of ${group}`, act);
   }
 
   /** Whether members pull the topic, and have neither fallen silent nor left. */
