@@ -23,7 +23,7 @@ import {
   UNFLUSHED_SIZE_BYTES_MAX,
 } from './limits.ts';
 import { isBehindLog } from './snapshot/state-rebuilder.ts';
-import { YIELD_MS } from './turns.ts';
+import { YIELD_MS } from './yielding.ts';
 
 export interface ApplyLoopOptions {
   readonly log: CommitLog;
@@ -33,7 +33,7 @@ export interface ApplyLoopOptions {
   readonly onEntry: (entry: CommittedEntry, results: readonly RecordResult[]) => void;
   /** There may be work: call `runSlice` in a cycle of the driver. */
   readonly onReady: () => void;
-  /** Asked after each read from disk (turns.ts). */
+  /** Asked after each read from disk (yielding.ts). */
   readonly mustYield?: () => boolean;
   readonly onFatal: (error: unknown) => void;
 }

@@ -9,7 +9,7 @@
  * - The floor is higher for a new node of a group that would not survive a failure.
  * - Nothing waits while there are no live proposals, or for a peer that the majority needs.
  *
- * The exception is a copy that waits for its machine's turn (turns.ts): each of its messages gets the longest pause.
+ * The exception is a copy that waits for a slot on its machine (yielding.ts): each of its messages gets the longest pause.
  *
  * Sources: LEDBAT (RFC 6817) for yielding by delay; BBR's ProbeRTT for measuring the baseline again.
  */

@@ -29,7 +29,7 @@ import type { CommittedEntry, RecordResult } from '../store/state/derived-state.
 import { ApplyLoop } from './apply-loop.ts';
 import { Building } from './building.ts';
 import { CatchUpPace, urgencyOf } from './catch-up-pace.ts';
-import { ReplicaCycles } from './cycles.ts';
+import { ReplicaYielding } from './yielding.ts';
 import { EntrySender } from './entry-sender.ts';
 import { LOG_WRITES_PENDING_MAX } from './limits.ts';
 import { PackScheduler } from './pack-scheduler.ts';
@@ -108,8 +108,8 @@ export class RaftLoop {
     this.#options = options;
     this.#core = core;
     this.building = new Building({ core, log, state, clock });
-    const cycles = new ReplicaCycles(core, options.replica);
-    this.#rebuilder = this.#createRebuilder(cycles);
+    const yielding = new ReplicaYielding(core, options.replica);
+    this.#rebuilder = this.#createRebuilder(yielding);
     this.snapshots = this.#createSnapshotCoordinator();
     this.#persistRunner = new PersistRunner(
       log,
@@ -119,7 +119,7 @@ export class RaftLoop {
     this.#pace = new CatchUpPace(
       clock,
       (peer) => urgencyOf(core.status(), peer),
-      cycles.copyYields,
+      yielding.copyYields,
     );
     const logIsFree = () => this.#persistRunner.pendingCount < LOG_WRITES_PENDING_MAX;
     this.packScheduler = new PackScheduler({
@@ -161,7 +161,7 @@ export class RaftLoop {
       onFatal,
       onEntry: events.onEntryApplied,
       onReady: () => this.#cycle(),
-      mustYield: () => this.building.isOwn && cycles.buildYields(),
+      mustYield: () => this.building.isOwn && yielding.buildYields(),
     });
   }
 
@@ -334,7 +334,7 @@ export class RaftLoop {
     return this.snapshots;
   }
 
-  #createRebuilder({ pauseBuild }: ReplicaCycles): StateRebuilder | null {
+  #createRebuilder({ pauseBuild }: ReplicaYielding): StateRebuilder | null {
     const { replica, events } = this.#options;
     const { snapshots, log, state, onEvent } = replica;
     if (snapshots === undefined) return null;

@@ -27,7 +27,7 @@ import type { SnapshotAnswers } from './snapshot/snapshot-port.ts';
 import type { SnapshotMetrics } from './snapshot/snapshot-status.ts';
 import type { SnapshotService } from './snapshot/snapshot-taker.ts';
 import type { TickDelays } from './tick-delays.ts';
-import type { MustYield } from './turns.ts';
+import type { MustYield } from './yielding.ts';
 
 export interface ReplicaOptions {
   readonly identity: {

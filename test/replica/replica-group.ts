@@ -15,7 +15,7 @@ import {
   type RunningReplica,
   startReplica,
 } from '../../src/replica/start-replica.ts';
-import type { MustYield } from '../../src/replica/turns.ts';
+import type { MustYield } from '../../src/replica/yielding.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
 import type { DerivedHome } from '../../src/store/state/derived-home.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';

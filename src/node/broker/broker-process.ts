@@ -24,7 +24,7 @@ import { createRepairClient } from '../../replica/repair/repair-client.ts';
 import type { RunningReplica } from '../../replica/replica-options.ts';
 import { createSnapshotClient } from '../../replica/snapshot/snapshot-client.ts';
 import { startReplica } from '../../replica/start-replica.ts';
-import type { MustYield } from '../../replica/turns.ts';
+import type { MustYield } from '../../replica/yielding.ts';
 import type { CommitLog } from '../../store/log/commit-log.ts';
 import { openCommitLog } from '../../store/log/open-commit-log.ts';
 import { BOOT_ID_SIZE_BYTES } from '../../store/log/remembered-peer.ts';

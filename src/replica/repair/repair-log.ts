@@ -15,7 +15,7 @@ import type { OfferOutcome } from '../../store/log/repair/offered-entries.ts';
 import type { RepairRange } from '../../store/log/repair/repair-source.ts';
 import type { GroupMember } from '../replica.ts';
 import type { SnapshotPort } from '../snapshot/snapshot-port.ts';
-import { YIELD_MS } from '../turns.ts';
+import { YIELD_MS } from '../yielding.ts';
 import { REPAIR_PAUSE_MS_MAX, REPAIR_PAUSE_MS_MIN, REPAIR_REMINDER_MS } from './limits.ts';
 import { QuestionsAhead } from './peer-read-ahead.ts';
 import type { RepairClient } from './repair-client.ts';
@@ -32,7 +32,7 @@ export interface RepairLogOptions {
   readonly onEvent: (event: RepairEvent) => void;
   /** Reports each new repairer, from which other damaged nodes are served from then on. */
   readonly onRepairer: (repairer: LogRepairer) => void;
-  /** Asked after each batch (turns.ts). Default: never. */
+  /** Asked after each batch (yielding.ts). Default: never. */
   readonly mustYield?: (peers: readonly GroupMember[]) => boolean;
   /** On abort, the log is left as it is and closed. */
   readonly signal: AbortSignal;

@@ -25,7 +25,7 @@ export interface StateRebuilderOptions {
   readonly state: SwitchableState;
   readonly home: DerivedHome;
   readonly files: SnapshotFiles;
-  /** May pause the rebuild (turns.ts). */
+  /** May pause the rebuild (yielding.ts). */
   readonly beforeRead?: () => Promise<void>;
   /** Resolves when the present state is read only through `state`. */
   readonly beforeSwitch: () => Promise<void>;

@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import { ManualClock } from '../../../../test/memory/manual-clock.ts';
 import { GIB } from '../../../base/sizes.ts';
 import type { Heard } from '../../../io/node/process/neighbours.ts';
-import type { LongWork } from '../../../replica/turns.ts';
+import type { LongWork } from '../../../replica/yielding.ts';
 import { defaultReserveBytes } from '../../../store/log/segments/disk-space.ts';
-import { TURNS } from './limits.ts';
+import { SLOTS } from './limits.ts';
 import { MachineShare } from './machine-share.ts';
 
 const STEP_MS = 500;
-const SETTLE_MS = TURNS.freeMs + TURNS.lapseMs + TURNS.renewMs;
+const SETTLE_MS = SLOTS.freeMs + SLOTS.lapseMs + SLOTS.renewMs;
 
 function aMachine(coreCount: number, ...groups: readonly string[]) {
   const clock = new ManualClock();
@@ -42,7 +42,7 @@ function aMachine(coreCount: number, ...groups: readonly string[]) {
   return { lines, shares, work };
 }
 
-test('the oldest work has the turn, and the next gets it when that ends, dies or hangs', () => {
+test('the oldest work has the slot, and the next gets it when that ends, dies or hangs', () => {
   const { work } = aMachine(2, 'a', 'b', 'c');
   work(STEP_MS, null, null, 'build');
   work(STEP_MS, null, 'copy', 'build');
@@ -54,18 +54,18 @@ test('the oldest work has the turn, and the next gets it when that ends, dies or
 test('short work never gives way, and a repair goes before older work', () => {
   const { work } = aMachine(2, 'a', 'b');
   work(SETTLE_MS, 'build');
-  deepEqual(work(TURNS.freeMs, 'build', 'build'), []);
+  deepEqual(work(SLOTS.freeMs, 'build', 'build'), []);
   work(SETTLE_MS, 'build');
   deepEqual(work(SETTLE_MS, 'build', 'repair'), ['a']);
 });
 
-test('a larger machine has more turns, and work that begins together is ordered by name', () => {
+test('a larger machine has more slots, and work that begins together is ordered by name', () => {
   deepEqual(aMachine(8, 'c', 'b', 'a').work(SETTLE_MS, 'build', 'build', 'build'), ['c']);
 });
 
-test('work that never ends gives up its turn, and goes on', () => {
+test('work that never ends gives up its slot, and goes on', () => {
   const { work } = aMachine(2, 'a', 'b', 'c');
-  deepEqual(work(TURNS.heldMsMax + SETTLE_MS, 'copy', 'build', 'build'), ['c']);
+  deepEqual(work(SLOTS.heldMsMax + SETTLE_MS, 'copy', 'build', 'build'), ['c']);
 });
 
 test('nodes of one broker group do not wait for each other', () => {

@@ -1,9 +1,9 @@
-/** What the brokers of one machine share: the reserve of each disk, and turns for long work (ADR-25). */
+/** What the brokers of one machine share: the reserve of each disk, and slots for long work (ADR-25). */
 import * as z from 'zod';
 import type { Clock } from '../../../io/clock.ts';
 import type { Neighbours } from '../../../io/node/process/neighbours.ts';
-import type { LongWork } from '../../../replica/turns.ts';
-import { TURNS } from './limits.ts';
+import type { LongWork } from '../../../replica/yielding.ts';
+import { SLOTS } from './limits.ts';
 
 /** Other versions may add members. */
 const NOTICE = z.object({
@@ -63,17 +63,17 @@ export class MachineShare {
     const { clock, coreCount, onWait } = this.#options;
     const nowMs = clock.monotonicMs();
     const work = this.#workAt(nowMs);
-    const isClaiming = work.workedMs >= TURNS.freeMs && work.workedMs < TURNS.heldMsMax;
+    const isClaiming = work.workedMs >= SLOTS.freeMs && work.workedMs < SLOTS.heldMsMax;
     if (!isClaiming) return false;
     const claim = { isRepair: kind === 'repair', sinceMs: work.sinceMs };
-    if (nowMs - work.toldAtMs >= TURNS.renewMs) {
+    if (nowMs - work.toldAtMs >= SLOTS.renewMs) {
       work.toldAtMs = nowMs;
       this.#tell({ claim });
     }
-    const ahead = this.#others(nowMs - TURNS.lapseMs).filter((other) =>
+    const ahead = this.#others(nowMs - SLOTS.lapseMs).filter((other) =>
       isAhead(other, claim, this.#own.group),
     );
-    const isWaiting = ahead.length >= Math.max(1, Math.floor(coreCount / TURNS.coresPerTurn));
+    const isWaiting = ahead.length >= Math.max(1, Math.floor(coreCount / SLOTS.coresPerSlot));
     if (isWaiting !== work.isWaiting)
       onWait(kind, isWaiting ? ahead.map(({ group }) => group) : []);
     work.isWaiting = isWaiting;
@@ -81,7 +81,7 @@ export class MachineShare {
   };
 
   #workAt(nowMs: number): Work {
-    if (this.#work === null || nowMs - this.#work.seenAtMs > TURNS.lapseMs) {
+    if (this.#work === null || nowMs - this.#work.seenAtMs > SLOTS.lapseMs) {
       const sinceMs = this.#options.clock.wallMs();
       this.#work = {
         sinceMs,

@@ -4,7 +4,7 @@ import { aHealth } from '../../../../test/cli/memory-group.ts';
 import { ManualClock } from '../../../../test/memory/manual-clock.ts';
 import { NodeId } from '../../../base/units.ts';
 import { BrokerCallFailure } from '../../../client/call-client.ts';
-import { TURNS } from './limits.ts';
+import { SLOTS } from './limits.ts';
 import { ServingWatch } from './serving-watch.ts';
 
 test('a group counts as served only while a peer says that it leads', async () => {
@@ -20,7 +20,7 @@ test('a group counts as served only while a peer says that it leads', async () =
   };
   const watch = new ServingWatch({ call, close() {} }, clock);
   equal(watch.isServedBy(peers), false);
-  await clock.advanceSettling(TURNS.renewMs);
+  await clock.advanceSettling(SLOTS.renewMs);
   down = 'n1';
   equal(watch.isServedBy(peers), true);
   await clock.advanceSettling(0);

@@ -5,7 +5,7 @@ import { BrokerCallFailure } from '../../../client/call-client.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { NO_OPTIONS } from '../../../protocol/admin/admin.ts';
 import type { GroupMember } from '../../../replica/replica.ts';
-import { TURNS } from './limits.ts';
+import { SLOTS } from './limits.ts';
 
 export class ServingWatch {
   readonly #transport: AdminTransport;
@@ -23,7 +23,7 @@ export class ServingWatch {
   /** Gives the last answer and asks again in the background, so that a silent peer does not slow the repair. */
   isServedBy(peers: readonly GroupMember[]): boolean {
     const nowMs = this.#clock.monotonicMs();
-    if (this.#asking === null && nowMs - this.#askedAtMs >= TURNS.renewMs) {
+    if (this.#asking === null && nowMs - this.#askedAtMs >= SLOTS.renewMs) {
       this.#askedAtMs = nowMs;
       this.#asking = Promise.all(peers.map((peer) => this.#leads(peer))).then((answers) => {
         this.#isServed = answers.includes(true);

@@ -10,7 +10,7 @@ import { createRepairClient } from '../../../replica/repair/repair-client.ts';
 import { repairLog } from '../../../replica/repair/repair-log.ts';
 import { repairService } from '../../../replica/repair/repair-service.ts';
 import { createSnapshotClient } from '../../../replica/snapshot/snapshot-client.ts';
-import type { MustYield } from '../../../replica/turns.ts';
+import type { MustYield } from '../../../replica/yielding.ts';
 import type { CommitLog } from '../../../store/log/commit-log.ts';
 import type { LogRepairer } from '../../../store/log/repair/log-repairer.ts';
 import { exitWith } from '../../process/exit.ts';

@@ -13,7 +13,7 @@ export type MustYield = (work: LongWork) => boolean;
 /** The pause of a build or a repair. Work never stands still, so nothing waits for ever, or looks hung. */
 export const YIELD_MS = 1_000;
 
-export class ReplicaTurns {
+export class ReplicaYielding {
   readonly #core: Pick<RaftCore, 'leader' | 'status'>;
   readonly #clock: Clock;
   readonly #self: NodeId;

@@ -1,15 +1,15 @@
-/** Long work slows down while another broker of the machine has the turn, and still ends. */
+/** Long work slows down while another broker of the machine has the slot, and still ends. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { KIB, MIB } from '../../src/base/sizes.ts';
 import { NodeId } from '../../src/base/units.ts';
-import { type LongWork, YIELD_MS } from '../../src/replica/turns.ts';
+import { type LongWork, YIELD_MS } from '../../src/replica/yielding.ts';
 import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { messageProposal, ReplicaGroup } from './replica-group.ts';
 
 const MESSAGE_COUNT = 40;
 
-/** It never has the turn. */
+/** It never has the slot. */
 async function waitingGroup() {
   const asked = new Set<LongWork>();
   const mustYield = (work: LongWork) => !!asked.add(work);
