@@ -137,7 +137,7 @@ export class RoutingClient {
       }
       case 'orderHome':
       case 'holder':
-      case 'holdersInTurn':
+      case 'holdersRoundRobin':
         topic = route.topic;
         break;
       case 'askedGroup':

@@ -52,7 +52,7 @@ import { KnownEnds, needsEnds } from './known-ends.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { isMisrouted } from './outdated-layouts.ts';
 import { orderHomeUnknown } from './placement.ts';
-import { PollTurns } from './poll-turns.ts';
+import { PollRotation } from './poll-rotation.ts';
 import { goesByQueue, type QueueRouterOptions, routeByQueue } from './queue-router.ts';
 import { type AskOwn, Router } from './router.ts';
 import { SendBatcher } from './send-batcher.ts';
@@ -81,13 +81,13 @@ export class ClusterGateway implements Gateway {
   readonly #sends: SendBatcher;
   readonly #acks: JointAcks;
   readonly #ends = new KnownEnds(() => this.logEnd());
-  readonly #pollTurns: PollTurns;
+  readonly #pollRotation: PollRotation;
   /** All requests with an unknown issuer share one lookup at a time. */
   #issuerLookup: Promise<boolean> | null = null;
 
   constructor(options: ClusterGatewayOptions) {
     this.#options = options;
-    this.#pollTurns = new PollTurns(options.groupId);
+    this.#pollRotation = new PollRotation(options.groupId);
     const { clock, groupId, others, own, soon = queueMicrotask, onRefusal = () => {} } = options;
     this.#sends = new SendBatcher({
       groupId,
@@ -369,7 +369,7 @@ export class ClusterGateway implements Gateway {
         ...options,
         local: own.local,
         listed: own.listed,
-        pollTurns: this.#pollTurns,
+        pollRotation: this.#pollRotation,
         layout: (topic) => own.layout(topic),
       },
       askOwn,

@@ -16,13 +16,13 @@ import {
 import { OTHER_GROUPS } from '../common/limits/cluster.ts';
 import { withNewerEnds } from '../common/log-ends.ts';
 import { type HolderOptions, pollableGroups } from './holders.ts';
-import type { PollTurns } from './poll-turns.ts';
+import type { PollRotation } from './poll-rotation.ts';
 
 type Received = AnswerTo<ReceiveRequest>;
 
 export interface PollOptions extends HolderOptions {
   readonly clock: Clock;
-  readonly pollTurns: PollTurns;
+  readonly pollRotation: PollRotation;
   readonly local: Pick<LocalView<TopicDescription>, 'topic'>;
   readonly ask: (group: string, request: ReceiveRequest, context: CallContext) => Promise<Received>;
 }
@@ -39,31 +39,31 @@ export async function pollHolders(
   request: ReceiveRequest,
   context: CallContext,
 ): Promise<Received> {
-  const { ask, clock, groupId, layout, local, pollTurns } = options;
+  const { ask, clock, groupId, layout, local, pollRotation } = options;
   const { topic } = request;
   if (isForThisGroup(options, request)) return ask(groupId, request, context);
   let holders = await pollableGroups(options, topic, local.topic(topic));
   if (holders.length < 2 && layout(topic) === null)
     return ask(holders[0] ?? groupId, request, context);
-  const turn = pollTurns.next(request);
-  const attemptId = request.attemptId || `${groupId}.${clock.wallMs()}.${turn.pollNumber}`;
+  const start = pollRotation.next(request);
+  const attemptId = request.attemptId || `${groupId}.${clock.wallMs()}.${start.pollNumber}`;
   const endMs = Math.min(clock.monotonicMs() + request.waitMs, context.deadlineAtMonotonicMs);
   let logEnds: readonly LogEnd[] = [];
   const withEnds = (found: Received) => (logEnds.length === 0 ? found : { ...found, logEnds });
   for (let isFirst = true; ; isFirst = false) {
-    const inTurn = holders.length === 0 ? [groupId] : turn.order(holders);
+    const ordered = holders.length === 0 ? [groupId] : start.order(holders);
     const eachMs = isFirst ? 0 : OTHER_GROUPS.pollMs;
-    const waitMs = inTurn.length === 1 ? OTHER_GROUPS.lonePollMs : eachMs;
+    const waitMs = ordered.length === 1 ? OTHER_GROUPS.lonePollMs : eachMs;
     const roundAtMs = clock.monotonicMs();
     const failures: BrokerError[] = [];
     let isStopped = false;
-    for (const brokerGroup of inTurn) {
+    for (const brokerGroup of ordered) {
       const leftMs = Math.max(0, endMs - clock.monotonicMs());
       const poll = { ...request, attemptId, waitMs: Math.min(waitMs, leftMs) };
-      const found = await (inTurn.length === 1
+      const found = await (ordered.length === 1
         ? ask(brokerGroup, poll, context)
         : pollOne(options, brokerGroup, poll, context));
-      turn.onAnswer(brokerGroup, found instanceof BrokerError ? 0 : found.messages.length);
+      start.onAnswer(brokerGroup, found instanceof BrokerError ? 0 : found.messages.length);
       if (found instanceof BrokerError) {
         failures.push(found);
         continue;
@@ -73,9 +73,9 @@ export async function pollHolders(
       isStopped ||= found.isStopped === true;
     }
     const [failure] = failures;
-    if (failure !== undefined && failures.length === inTurn.length) throw failure;
+    if (failure !== undefined && failures.length === ordered.length) throw failure;
     // A broker group answers early when the deadline is near, or the caller has gone.
-    const isCut = inTurn.length === 1 && clock.monotonicMs() - roundAtMs < waitMs / 2;
+    const isCut = ordered.length === 1 && clock.monotonicMs() - roundAtMs < waitMs / 2;
     if (isCut || isStopped || clock.monotonicMs() >= endMs || context.signal.aborted)
       return withEnds({ kind: 'received', messages: [] });
     holders = await pollableGroups(options, topic, local.topic(topic));

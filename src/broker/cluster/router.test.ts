@@ -16,7 +16,7 @@ import {
   type TopicRoute,
 } from '../common/broker-api.ts';
 import { OTHER_GROUPS } from '../common/limits/cluster.ts';
-import { PollTurns } from './poll-turns.ts';
+import { PollRotation } from './poll-rotation.ts';
 import { Router } from './router.ts';
 
 const TOPIC = 'orders';
@@ -52,7 +52,7 @@ async function aCluster(holders: readonly string[] = NAMES) {
       local: { ...own.local, nodeId: NodeId('n1') },
       others,
       clock,
-      pollTurns: new PollTurns(groupId),
+      pollRotation: new PollRotation(groupId),
       layout: () => null,
       listed: () => null,
     };
@@ -208,7 +208,7 @@ test('polls stay in the group of their node while it fills whole batches, and st
   equal(sources, round + round);
 });
 
-test('after a batch that is not full, the groups take turns again', async () => {
+test('after a batch that is not full, the groups rotate again', async () => {
   const next = await aBacklog((name) => (name === 'a' ? 4 : 30));
   deepEqual([await next(), await next(), await next(), await next()], ['a', 'a', 'b', 'c']);
 });

@@ -26,7 +26,7 @@ import { passedOn, withStoringGroup } from './forwarded-sends.ts';
 import type { Gateway } from './gateway.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { Placement, type PlacementOptions } from './placement.ts';
-import type { PollTurns } from './poll-turns.ts';
+import type { PollRotation } from './poll-rotation.ts';
 import { type PollOptions, pollHolders } from './polls.ts';
 import { deliverReply } from './replies.ts';
 
@@ -37,7 +37,7 @@ export interface RouterOptions extends PlacementOptions, Numbering {
   readonly local: Gateway['local'];
   readonly others: Pick<OtherGroups, 'names' | 'ask' | 'routes' | 'forget'>;
   readonly clock: Clock;
-  readonly pollTurns: PollTurns;
+  readonly pollRotation: PollRotation;
 }
 
 export class Router {
@@ -79,7 +79,7 @@ export class Router {
         const holder = await this.locate(route.topic, route.to === 'orderHome', context);
         return this.#ask(holder, request, context);
       }
-      case 'holdersInTurn':
+      case 'holdersRoundRobin':
         assert(request.kind === 'receive', 'only polls go to groups in turn');
         return this.#receive(request, context);
       default:

@@ -114,7 +114,10 @@ export const receive = defineRequest('receive', 11, {
     /** Only in the answer to a poll with `knownEnds`. */
     logEnds: field(3, optional(list(logEnd))),
   }),
-  routeBy: ({ topic, isLite }) => ({ to: isLite === true ? 'orderHome' : 'holdersInTurn', topic }),
+  routeBy: ({ topic, isLite }) => ({
+    to: isLite === true ? 'orderHome' : 'holdersRoundRobin',
+    topic,
+  }),
   nameHandles: (received, name) => ({
     ...received,
     messages: received.messages.map((each) => ({ ...each, handle: name(each.handle) })),

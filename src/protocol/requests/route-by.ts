@@ -10,7 +10,7 @@ export type TopicRouting =
   /** One broker group that has the topic, or should create it; the asked node's own if it has it. */
   | { readonly to: 'holder'; readonly topic: string }
   /** For `receive`: each broker group that has the topic, until one has messages. */
-  | { readonly to: 'holdersInTurn'; readonly topic: string };
+  | { readonly to: 'holdersRoundRobin'; readonly topic: string };
 
 type PlainRoute = 'askedGroup' | 'namedGroup' | 'catalogue' | 'issuers' | 'requester';
 

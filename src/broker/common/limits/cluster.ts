@@ -71,10 +71,10 @@ export const OTHER_GROUPS = {
   lonePollMs: 2_000,
   /** Extra time for the answer to such a poll; then the next group is asked. */
   pollSlackMs: 2_000,
-  /** Polls that begin in this node's group after it has filled a batch. Then the other groups have their turns. */
+  /** Polls that begin in this node's group after it has filled a batch. Then the rotation goes on. */
   pollStaysMax: 15,
-  /** Pairs of consumer group and topic whose turn a node remembers. */
-  pollTurnsMax: 1_024,
+  /** Pairs of consumer group and topic whose place in the rotation a node remembers. */
+  pollRotationsMax: 1_024,
 } as const;
 
 /** The leader's watch over its standbys. */
