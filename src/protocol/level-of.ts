@@ -6,17 +6,13 @@ export const SERVED_LEVEL_MIN = 6;
 
 /** The feature level from which each feature exists (docs/compatibility.md). A released value never changes. */
 export const LEVEL_OF = {
-  /** A delivery says how far it advances its queue. */
-  orderedDelivery: 2,
   purge: 2,
   /** A delivery records the node that relays it. */
   relay: 2,
-  suspension: 2,
   traceTime: 2,
 
   account: 3,
   catalogue: 3,
-  /** An older node could neither confirm a read nor serve one. */
   followerReads: 3,
   formerQueues: 3,
   /** The use of automatically created consumer groups is recorded. */
@@ -26,7 +22,6 @@ export const LEVEL_OF = {
   partialPurge: 3,
   placement: 3,
   reconcile: 3,
-  requirement: 3,
   sites: 3,
   sortedQueues: 3,
   subscriptions: 3,
@@ -35,14 +30,11 @@ export const LEVEL_OF = {
   businessDay: 4,
   /** The sender of a classic message names its node, and the leader stores repeats in their place. */
   classicRepeats: 4,
-  committedMark: 4,
   eventReasons: 4,
   export: 4,
   groupPause: 4,
   /** A retiring broker group leaves its account to its successor. */
   inheritedAccount: 4,
-  /** The attempt in a classic POP handle has a mark of its topic. */
-  markedAttempts: 4,
   readers: 4,
   restorePoints: 4,
   retryHandOver: 4,
@@ -67,8 +59,6 @@ export const LEVEL_OF = {
   /** A topic can store each key once within a period. */
   once: 5,
   overrides: 5,
-  /** A classic POP handle names its delivery, and not only the attempt. */
-  markedDeliveries: 5,
   /** A broker group passes a lost message on to the one that has to store it. */
   passedResends: 5,
   /** A held message that was passed on names its stream, because each restore begins another. */
@@ -77,8 +67,6 @@ export const LEVEL_OF = {
   putBack: 5,
   /** A purge records which messages each consumer group lost, and a copy can be for one consumer group. */
   purgeUndo: 5,
-  /** A delayed or transactional message in a queue names its held record, and is indexed under it. */
-  releasedHolds: 5,
   /** Every broker group reserves the name of a new fixed topic. */
   reservations: 5,
   /** A restore records which subscriptions the restored log has. */
@@ -87,16 +75,8 @@ export const LEVEL_OF = {
   restoredSeals: 5,
   /** The log says which pull members have left their positions from before a reset. */
   pullFence: 5,
-  /** The name of a broker group can have an `@`. */
-  roomNames: 5,
-  /** The short form of `sendDrafts` carries every plain send, also one from gRPC or outside ASCII. */
-  shortSends: 5,
-  /** A dead letter can have the reason `tooLarge`. */
-  sizeDeaths: 5,
   /** A delivery that no application saw uses no attempt (broker/group/messaging/pop/suspects.ts). */
   suspects: 5,
-  /** The node that has handed a delivery to a push consumer asks for its renewal. */
-  vouchedRenewal: 5,
 
   /** The deletion of a consumer group keeps no offsets where it has only broadcast. */
   broadcastOffsets: 6,

@@ -46,8 +46,8 @@ function drafting(gateway: BrokerGateway): BrokerGateway {
 }
 
 /** A leader that gets every request through the codec. */
-async function openNode(featureLevel?: number) {
-  const fixture = await openBroker(featureLevel === undefined ? {} : { featureLevel });
+async function openNode() {
+  const fixture = await openBroker();
   const served: BrokerRequest[] = [];
   const gateway = createGateway({
     ...fixture,
@@ -260,28 +260,20 @@ test('sends of one turn share a request and keep their order, whether the leader
   );
 });
 
-for (const [featureLevel, sendCount] of [
-  [4, 1],
-  [5, 0],
-] as const) {
-  test(`at feature level ${featureLevel}, a plain gRPC send takes the ${sendCount === 0 ? 'short' : 'long'} form`, async () => {
-    const { batcher, served, send } = await openNode(featureLevel);
-    await send({ messageId: 'creates the topic' });
-    for (const traits of [{}, { keys: ['订单'] }, { messageGroup: 'g' }]) {
-      const messages = [outgoing(traits)];
-      const { receipts } = await ask(batcher, { kind: 'send', messages, isGrpc: true }, CONTEXT);
-      const request = served.at(-1);
-      ok(request?.kind === 'sendDrafts');
-      deepEqual(
-        [request.sends.length, receipts[0]?.messageId],
-        [sendCount, messages[0]?.messageId],
-      );
-      const again = await ask(batcher, { kind: 'send', messages, isGrpc: true }, CONTEXT);
-      // Only the duplicate of a classic send needs a proof.
-      deepEqual([again.receipts[0]?.duplicate, again.receipts[0]?.needsProof], [true, undefined]);
-    }
-  });
-}
+test('a plain gRPC send takes the short form', async () => {
+  const { batcher, served, send } = await openNode();
+  await send({ messageId: 'creates the topic' });
+  for (const traits of [{}, { keys: ['订单'] }, { messageGroup: 'g' }]) {
+    const messages = [outgoing(traits)];
+    const { receipts } = await ask(batcher, { kind: 'send', messages, isGrpc: true }, CONTEXT);
+    const request = served.at(-1);
+    ok(request?.kind === 'sendDrafts');
+    deepEqual([request.sends.length, receipts[0]?.messageId], [0, messages[0]?.messageId]);
+    const again = await ask(batcher, { kind: 'send', messages, isGrpc: true }, CONTEXT);
+    // Only the duplicate of a classic send needs a proof.
+    deepEqual([again.receipts[0]?.duplicate, again.receipts[0]?.needsProof], [true, undefined]);
+  }
+});
 
 test('drafts take the route of their send, and are stored as it is by another broker group', async () => {
   const [drafted, decoded] = [await openNode(), await openNode()];
@@ -299,22 +291,6 @@ test('drafts take the route of their send, and are stored as it is by another br
       );
     }),
     { numRuns: 200 },
-  );
-});
-
-test('below feature level 3 a send is decoded again: it is stored the same, and needs no newer leader', async () => {
-  const [drafted, decoded] = [await openNode(2), await openNode(2)];
-  const levelOf = (request: BrokerRequest) => BROKER_CALLS.formOf(request).levelOf(request);
-  await fc.assert(
-    fc.asyncProperty(aSend, async (send) => {
-      deepEqual(
-        await drafted.outcomeOf(drafted.batcher, send),
-        await decoded.outcomeOf(decoded.gateway, send),
-      );
-      equal(drafted.served.at(-1)?.kind, 'send');
-      ok(levelOf(drafted.served.at(-1)!) <= levelOf(send));
-    }),
-    { numRuns: 300 },
   );
 });
 
