@@ -29,7 +29,6 @@ import type { CommittedEntry, RecordResult } from '../store/state/derived-state.
 import { ApplyLoop } from './apply-loop.ts';
 import { Building } from './building.ts';
 import { CatchUpPace, urgencyOf } from './catch-up-pace.ts';
-import { ReplicaYielding } from './yielding.ts';
 import { EntrySender } from './entry-sender.ts';
 import { LOG_WRITES_PENDING_MAX } from './limits.ts';
 import { PackScheduler } from './pack-scheduler.ts';
@@ -40,6 +39,7 @@ import type { Proposals } from './proposals.ts';
 import type { ReplicaParts } from './replica-options.ts';
 import { SnapshotCoordinator } from './snapshot/snapshot-coordinator.ts';
 import { StateRebuilder } from './snapshot/state-rebuilder.ts';
+import { ReplicaYielding } from './yielding.ts';
 
 /** An input waiting for its step. */
 interface CycleInput {
