@@ -103,11 +103,10 @@ export const CLUSTER_SETTINGS = {
     example: '107374182400',
   }),
   'keep-unconsumed': onOff({
-    standard: false,
-    standardText: "the broker group's last recorded value; initially false",
-    help: 'new topics never expire messages that are unconsumed',
+    standard: true,
+    help: 'new topics keep what their consumer groups are owed beyond the retention',
     more: 'Existing topics keep their own setting.',
-    example: 'true',
+    example: 'false',
   }),
   'auto-create-topics': onOff({
     standard: false,

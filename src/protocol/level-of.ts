@@ -96,4 +96,7 @@ export const LEVEL_OF = {
   revocation: 6,
   /** The log says which offsets in the files of broadcasting members would skip messages. */
   staleFiles: 6,
+
+  /** Retention keeps what consumer groups are owed, and carries a small remainder forward (ADR-35). */
+  keepOwed: 7,
 } as const;

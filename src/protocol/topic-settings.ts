@@ -70,8 +70,8 @@ const KEEP_UNCONSUMED = {
   form: 'switch',
   name: 'keepsUnconsumed',
   option: 'keepUnconsumed',
-  help: 'never expire what a consumer group or an unread dead letter needs; a full disk then refuses sends',
-  offHelp: 'let unconsumed messages expire',
+  help: 'keep unconsumed messages even without a consumer group, and beyond --max-retention and --lite-expiry',
+  offHelp: 'let messages expire that a consumer group is owed; by default they are kept',
   onText: 'never expires unconsumed messages',
   offText: 'lets unconsumed messages expire',
 } as const;

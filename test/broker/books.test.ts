@@ -76,7 +76,8 @@ test('messages that wait for their message group are waiting, and a purge takes 
 });
 
 test('the counts outlive retention, and passes that follow each other are one loss', async (t) => {
-  const books = await openBooks(t, { retention: { ageMsMax: 60_000, sizeBytesMax: null } });
+  const retention = { ageMsMax: 60_000, sizeBytesMax: null };
+  const books = await openBooks(t, { retention, keepsUnconsumed: false });
   const { ack, counts, losses, pass, receive, send, sendMany } = books;
   await books.serve({ kind: 'topicPut', topic: 'other', queueCount: 1 }, 'topicPut');
   await sendMany(3);

@@ -20,14 +20,7 @@ async function open(t: TestContext) {
     await scene.ack(...messages.map(({ handle }) => handle));
     return ids(messages);
   };
-  const bury = async () => {
-    const [{ handle } = { handle: '' }] = await scene.receive({ batchSize: 1 });
-    await scene.serve(
-      { kind: 'deadLetter', group: GROUP, topic: TOPIC, handle, messageId: 'a' },
-      'deadLettered',
-    );
-  };
-  return { ...scene, consume, bury };
+  return { ...scene, consume };
 }
 
 for (const [limit, settings] of [
@@ -204,16 +197,20 @@ test('a retry of a pull consumer holds the log, until the reset that the refusal
   equal(keptCount(RETRIES), 0);
 });
 
-test('the setting of a leader is the default for new topics, also under a leader without it', async (t) => {
-  const first = await openScene(t, { keepsUnconsumed: true });
+test('at level 6 the setting of a leader is the choice for new topics, also under a leader without it', async (t) => {
+  const first = await openScene(t, { featureLevel: 6, keepsUnconsumed: true });
   await first.send({ topic: 'automatic' });
   await first.set({ topic: 'chosen', keepsUnconsumed: false });
   await first.set({ topic: 'chosen', queueCount: 9 });
   await first.set({ topic: 'RMQ_SYS_TRACE_TOPIC' });
   await first.pass(0);
-  const second = await openScene(t, { log: first.replica.applied });
+  const second = await openScene(t, { featureLevel: 6, log: first.replica.applied });
   await second.serve({ kind: 'topicPut', topic: 'later', queueCount: 1 }, 'topicPut');
-  const third = await openScene(t, { log: second.replica.applied, keepsUnconsumed: false });
+  const third = await openScene(t, {
+    featureLevel: 6,
+    log: second.replica.applied,
+    keepsUnconsumed: false,
+  });
   await third.set({ topic: 'last' });
   const { topics } = await third.serve({ kind: 'topicList' }, 'topicList');
   deepEqual(

@@ -1,7 +1,11 @@
 /** A broker whose log has a segment for each entry, with a disk that can be filled. */
 import type { TestContext } from 'node:test';
 import { advance, PhysicalOffset } from '../../src/base/units.ts';
-import type { RoomLevel, TopicChangeRequest } from '../../src/broker/common/broker-api.ts';
+import type {
+  ReceiveRequest,
+  RoomLevel,
+  TopicChangeRequest,
+} from '../../src/broker/common/broker-api.ts';
 import { RETENTION } from '../../src/broker/common/limits/retention.ts';
 import type { SegmentStart } from '../../src/broker/group/messaging/retention/retention-decision.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
@@ -37,6 +41,30 @@ export async function openScene(t: TestContext, options: Parameters<typeof openB
     },
     sendEach: async (...messageIds: readonly string[]) => {
       for (const messageId of messageIds) await fixture.send({ messageId });
+    },
+    /** @returns the ids in the order of delivery */
+    consumeAll: async (request: Partial<ReceiveRequest> = {}) => {
+      const { group = GROUP, topic = TOPIC } = request;
+      const consumed: string[] = [];
+      for (let got = await fixture.receive(request); got.length > 0; ) {
+        consumed.push(...got.map(({ messageId }) => messageId));
+        const handles = got.map(({ handle }) => handle);
+        await serve({ kind: 'ack', group, topic, handles }, 'acked');
+        got = await fixture.receive(request);
+      }
+      return consumed;
+    },
+    /** Makes a dead letter of the next message. */
+    bury: async () => {
+      const [{ handle, messageId } = { handle: '', messageId: '' }] = await fixture.receive({
+        batchSize: 1,
+      });
+      const request = { group: GROUP, topic: TOPIC, handle, messageId };
+      await serve({ kind: 'deadLetter', ...request }, 'deadLettered');
+    },
+    subscribeLite: (...liteTopics: readonly string[]) => {
+      const names = { topic: TOPIC, group: GROUP, clientId: 'c1', liteTopics };
+      return serve({ kind: 'liteSync', ...names, action: 'add', from: null }, 'liteSynced');
     },
     reset: (kind: 'earliest' | 'latest', group = GROUP) => {
       const request = { group, topic: TOPIC, queueId: null, to: { kind }, dryRun: false };

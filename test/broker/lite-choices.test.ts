@@ -90,8 +90,8 @@ async function pass({ clock, serve }: Fixture, ms: number): Promise<void> {
   }
 }
 
-test('messages of lite topics that nobody subscribes to hold back the log for three days, and others as long as they wait', async () => {
-  const fixture = await openBroker();
+test('where unconsumed messages may expire, those of lite topics without a subscriber hold the log for three days', async () => {
+  const fixture = await openBroker({ keepsUnconsumed: false });
   const { receive, send } = fixture;
   await sync(fixture, 'c1', 'add', 'wanted');
   for (const liteTopic of ['left', 'wanted']) await send({ messageId: liteTopic, liteTopic });

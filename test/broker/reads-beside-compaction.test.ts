@@ -9,7 +9,7 @@ import { type Fixture, ids, openBroker } from './broker-fixture.ts';
 
 /** Two messages in entries of their own, and from where on the second one is all that is left. */
 async function twoMessages(): Promise<Fixture & { readonly goFirst: () => Promise<void> }> {
-  const fixture = await openBroker();
+  const fixture = await openBroker({ keepsUnconsumed: false });
   const { replica } = fixture;
   let last: SegmentExtent | null = null;
   replica.onApplied(({ index, payloadOffset, type }) => {

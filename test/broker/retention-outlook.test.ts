@@ -7,8 +7,8 @@ import { OUTLOOK_LISTED_MAX, retentionOutlook } from '../../src/protocol/request
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { AGE_MS, HOUR_MS, openScene } from './keeping-scene.ts';
 
-async function open(t: TestContext) {
-  const scene = await openScene(t);
+async function open(t: TestContext, keepsUnconsumed = true) {
+  const scene = await openScene(t, { keepsUnconsumed });
   const { broker, clock } = scene;
   await scene.set({ queueCount: 1 });
   await scene.receive();
@@ -20,7 +20,7 @@ async function open(t: TestContext) {
 }
 
 test('a day before they expire, unconsumed messages are counted, and consumed or younger ones are not', async (t) => {
-  const { ack, broker, pass, receive, send, sendEach, warnings } = await open(t);
+  const { ack, broker, pass, receive, send, sendEach, warnings } = await open(t, false);
   await send(...Array.from({ length: 1_000 }, (_, at) => ({ messageId: `m${at}` })));
   await sendEach('a', 'b', 'closes the segment');
   const [, done] = await receive({ batchSize: 2 });
@@ -51,7 +51,7 @@ test('a short retention is no news while the group keeps up, but it is without a
 });
 
 test('a minimum retention puts the warning off, and unread dead letters have one', async (t) => {
-  const { pass, receive, sendEach, serve, set, warnings } = await open(t);
+  const { pass, receive, sendEach, serve, set, warnings } = await open(t, false);
   await set({ minRetentionMs: 2 * AGE_MS });
   await sendEach('a', 'b');
   const [{ handle } = { handle: '' }] = await receive({ batchSize: 1 });
@@ -67,8 +67,7 @@ test('a minimum retention puts the warning off, and unread dead letters have one
 });
 
 test('what a topic keeps does not expire, and is reported once it holds the log', async (t) => {
-  const { pass, sendEach, set, warnings } = await open(t);
-  await set({ keepsUnconsumed: true });
+  const { pass, sendEach, warnings } = await open(t);
   await sendEach('a', 'b');
   await pass(AGE_MS - HOUR_MS);
   deepEqual(await warnings(), []);

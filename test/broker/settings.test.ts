@@ -65,10 +65,15 @@ test('each limit applies from the next request on, also in the front', async (t)
     await rejects(send(message), refusal);
     equal(copy.settings()[key], value);
   }
-  await set(scene, 'keep-unconsumed', true);
+  await set(scene, 'keep-unconsumed', false);
   await set(scene, 'topics-max', 5);
-  const change = { kind: 'topicChange', topic: 'kept', mayCreate: true, messageTypes: [] } as const;
-  equal((await scene.serve(change, 'topicChanged')).topic.keepsUnconsumed, true);
+  const change = {
+    kind: 'topicChange',
+    topic: 'brief',
+    mayCreate: true,
+    messageTypes: [],
+  } as const;
+  equal((await scene.serve(change, 'topicChanged')).topic.keepsOwed, undefined);
 });
 
 test('a value that is not valid is refused by the leader', async (t) => {
@@ -91,7 +96,7 @@ test('a value that is not valid is refused by the leader', async (t) => {
 
 test('a shorter retention says what it deletes, asks, deletes just that, and is audited', async (t) => {
   const scene = await openScene(t, keeping(2_160));
-  await scene.set({ queueCount: 1 });
+  await scene.set({ queueCount: 1, keepsUnconsumed: false });
   await scene.sendEach('a', 'b', 'c', 'd');
   await scene.ack(...(await scene.receive({ batchSize: 1 })).map(({ handle }) => handle));
   await scene.pass(100 * HOUR_MS);

@@ -21,7 +21,8 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const RETRIES = `%RETRY%${GROUP}`;
 const LETTERS = `%DLQ%${GROUP}`;
-const NO_EXPIRY = { retention: { ageMsMax: null, sizeBytesMax: null } };
+/** A backlog keeps no group here; owed.test.ts has the default. */
+const NO_EXPIRY = { retention: { ageMsMax: null, sizeBytesMax: null }, keepsUnconsumed: false };
 
 /** Lets the time pass without a leader, which spares the timers of days, and elects one that has settled. */
 async function later({ clock, replica }: Fixture, ms: number): Promise<void> {

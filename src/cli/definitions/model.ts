@@ -56,7 +56,9 @@ export function topicEntry(topic: TopicDescription) {
     types: typesValue(topic.messageTypes),
     ...mapAllTopicSettings('option', {
       duration: ({ name }) => durationValue(topic[name] ?? 0),
-      switch: ({ name }) => topic[name] === true,
+      // A topic with the default has no entry: either value would become a choice.
+      switch: ({ name }) =>
+        name === 'keepsUnconsumed' && topic.keepsOwed ? undefined : topic[name] === true,
     }),
   };
 }

@@ -163,7 +163,7 @@ export function lossOf(step: Step): string | null {
 }
 
 function messageLossOf(before: Entry<'topics'>, after: Entry<'topics'>): string | null {
-  if (before.keepUnconsumed === true && after.keepUnconsumed === false)
+  if (before.keepUnconsumed !== false && after.keepUnconsumed === false)
     return 'older unconsumed messages';
   const isShorter = (field: 'maxRetention' | 'liteExpiry'): boolean =>
     (durationMsOf(after[field]) || Infinity) < (durationMsOf(before[field]) || Infinity);

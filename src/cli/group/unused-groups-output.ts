@@ -21,6 +21,7 @@ const NAMED_TOPICS_MAX = 3;
 const KEPT_FOR: Partial<Record<UseVerdict, string>> = {
   inFlight: 'messages in flight',
   deadLetters: 'dead letters',
+  backlog: 'its backlog',
 };
 
 export function unusedText(groups: readonly GroupUsage[], width: number, paint: Paint): string {

@@ -22,6 +22,7 @@ export interface UnusedOptions {
 }
 
 interface PruneOptions extends UnusedOptions {
+  readonly acceptLoss?: boolean;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
@@ -44,8 +45,8 @@ function parseUnusedMs(text: string): number {
 
 const PRUNE_HELP = `
 A consumer group stays if it is connected, was created or set by hand, or has
-messages in flight or dead letters that were not replayed. Its unconsumed
-messages are abandoned: a new one with the same name starts without offsets.
+messages in flight, dead letters that were not replayed, or a backlog that its
+topics keep. A new one with the same name starts without offsets.
 
 Examples:
   mq-raft group prune --unused-for 30d --dry-run
@@ -57,6 +58,7 @@ export function addPruneCommand(groupCommand: Command, run: Run): void {
     .description('delete automatically created consumer groups that are long unused')
     .addOption(unusedForOption().makeOptionMandatory())
     .option(...MATCH_OPTION)
+    .option('--accept-loss', 'also delete those with a backlog, which they then never get')
     .option('--dry-run', 'show what would be deleted, and change nothing')
     .option('--yes', 'do not ask')
     .addHelpText('after', PRUNE_HELP)
@@ -94,7 +96,7 @@ async function prune(invocation: Invocation, options: PruneOptions): Promise<Cli
   const { environment, note, output, paint, print } = invocation;
   const { dryRun: isDryRun = false, yes: isAgreed = false } = options;
   const idle = await idleGroups(invocation, options);
-  const planned = idle.filter(({ verdict }) => verdict === 'unused');
+  const planned = idle.filter((usage) => isPruned(usage, options));
   const table = (groups: readonly GroupUsage[]): string =>
     groups.length === 0 ? '' : unusedText(groups, environment.stdout.columns, paint);
   const report = (groups: readonly GroupUsage[]): void => {
@@ -103,7 +105,7 @@ async function prune(invocation: Invocation, options: PruneOptions): Promise<Cli
   };
   if (idle.length > planned.length) {
     note(
-      `${plural(idle.length - planned.length, 'unused group')} kept for messages in flight or dead letters`,
+      `${plural(idle.length - planned.length, 'unused group')} kept for a backlog, messages in flight or dead letters`,
     );
   }
   if (isDryRun || planned.length === 0) {
@@ -117,7 +119,7 @@ async function prune(invocation: Invocation, options: PruneOptions): Promise<Cli
   try {
     for (let at = 0; at < planned.length; at += BATCH_COUNT_MAX) {
       const groups = planned.slice(at, at + BATCH_COUNT_MAX).map(({ group }) => group);
-      await pruneBatch(invocation, groups, options.unusedFor, deleted);
+      await pruneBatch(invocation, groups, options, deleted);
     }
   } finally {
     // Deletions before a failure are not undone.
@@ -127,25 +129,33 @@ async function prune(invocation: Invocation, options: PruneOptions): Promise<Cli
   return CLI_EXIT.ok;
 }
 
+function isPruned({ verdict }: GroupUsage, { acceptLoss }: PruneOptions): boolean {
+  return verdict === 'unused' || (verdict === 'backlog' && acceptLoss === true);
+}
+
 /** Asks all broker groups again first: the confirmation may have taken long, and each judges only its own uses. */
 async function pruneBatch(
   invocation: Invocation,
   groups: readonly string[],
-  unusedForMs: number,
+  options: PruneOptions,
   deleted: GroupUsage[],
 ): Promise<void> {
+  const { unusedFor: unusedForMs, acceptLoss: acceptsLoss } = options;
   const { groups: usages } = await askAll(invocation, { kind: 'groupUsages', unusedForMs, groups });
-  for (const { group, verdict } of usages) {
-    if (verdict !== 'unused')
-      invocation.note(`consumer group ${group} is kept: it was used or changed meanwhile`);
+  for (const usage of usages) {
+    if (!isPruned(usage, options))
+      invocation.note(`consumer group ${usage.group} is kept: it was used or changed meanwhile`);
   }
   const ends = await Promise.allSettled(
     usages
-      .filter(({ verdict }) => verdict === 'unused')
+      .filter((usage) => isPruned(usage, options))
       .map((usage) =>
-        askAll(invocation, { kind: 'groupPrune', group: usage.group, unusedForMs }).then(
-          () => usage,
-        ),
+        askAll(invocation, {
+          kind: 'groupPrune',
+          group: usage.group,
+          unusedForMs,
+          ...(acceptsLoss && { acceptsLoss }),
+        }).then(() => usage),
       ),
   );
   for (const end of ends) if (end.status === 'fulfilled') deleted.push(end.value);

@@ -141,14 +141,18 @@ function ageText(ageMs: number): string {
 }
 
 export function settingText(topic: TopicDescription, setting: WordedTopicSetting): string {
+  if (setting.name === 'keepsUnconsumed' && topic.keepsOwed)
+    return 'keeps what its consumer groups are owed';
   if (setting.form === 'switch') return topic[setting.name] ? setting.onText : setting.offText;
   const valueMs = topic[setting.name];
   return valueMs === undefined ? setting.offText : setting.onText(ageText(valueMs));
 }
 
-/** The declared settings that are on, each after a comma. */
+/** The declared settings that differ from their default, each after a comma. */
 export function declaredText(topic: TopicDescription): string {
-  const enabled = WORDED_TOPIC_SETTINGS.filter(({ name }) => topic[name]);
+  const enabled = WORDED_TOPIC_SETTINGS.filter(({ name }) =>
+    name === 'keepsUnconsumed' ? !topic.keepsOwed : topic[name],
+  );
   return enabled.map((setting) => `, ${settingText(topic, setting)}`).join('');
 }
 
@@ -226,6 +230,7 @@ function topicObject(topic: TopicDescription): object {
     createdAt: timeText(topic.createdAtMs),
     minRetentionMs: String(topic.minRetentionMs),
     ...Object.fromEntries(SWITCHES.map(({ name, option }) => [option, topic[name] === true])),
+    keepsOwed: topic.keepsOwed === true || topic.keepsUnconsumed === true,
     messageCount: String(messageCountOf(topic)),
     ...Object.fromEntries(OPTIONAL_NUMBERS.map((name) => [name, topic[name]?.toString()])),
     delayedCount: String(topic.delayedCount ?? 0),

@@ -14,6 +14,7 @@ const orders: TopicDescription = {
   messageTypes: [1],
   createdAtMs: AT_MS,
   minRetentionMs: 0,
+  keepsOwed: true,
   queues: [
     { queueId: 0, minOffset: QueueOffset(2), nextOffset: QueueOffset(12) },
     { queueId: 1, minOffset: QueueOffset(0), nextOffset: QueueOffset(2 ** 40) },

@@ -134,7 +134,7 @@ function settingFacts(topic: TopicView['topic'], words: Words) {
 
 function Keeping({ topic }: Pick<TopicView, 'topic'>): VNode {
   const { accounting, common } = useWords();
-  const isKept = topic.keepsUnconsumed === true;
+  const isKept = topic.keepsUnconsumed === true || topic.keepsOwed === true;
   return (
     <>
       {isKept ? accounting.kept : accounting.expire}{' '}

@@ -20,7 +20,7 @@ export const settingsEn = {
 const HELP_ZH: Readonly<Record<SettingKey, string>> = {
   'retention-hours': '消息保留的小时数；0 表示永久保留',
   'retention-bytes': '日志超过此大小时删除已消费的消息；0 表示不限',
-  'keep-unconsumed': '新主题中未消费的消息永不过期',
+  'keep-unconsumed': '新主题在保留期之后仍保留消费者组尚未消费的消息',
   'auto-create-topics': '首次使用时自动创建主题',
   'body-size-bytes-max': '消息体的最大字节数，64 KiB 至 6 MiB',
   'classic-repeats': '首次应答可能已丢失时，如何处理 Remoting 客户端重复发送的消息',

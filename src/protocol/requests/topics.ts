@@ -60,7 +60,7 @@ export const topic = {
   sizeBytes: field(22, optional(u64)),
   /** Messages stored in the last minute, as counted by the leader. */
   storedPerMinute: field(23, optional(u64)),
-  /** A lite topic expires after this long without a message. Absent: only those without subscribers expire. */
+  /** A lite topic expires after this long without a message, unless `keepsUnconsumed`. */
   liteExpiryMs: field(24, optional(u64)),
   /** Older messages are purged, consumed or not, unless `keepsUnconsumed`; absent if the topic has no such limit. */
   maxRetentionMs: field(25, optional(u64)),
@@ -70,6 +70,8 @@ export const topic = {
   deliveredBytesPerMinute: field(28, optional(u64)),
   /** No retention removes what a consumer group or an unread dead letter needs. */
   keepsUnconsumed: field(70, optional(flag)),
+  /** No operator has chosen, so the default applies: the retention of the log removes nothing that a consumer group is owed. */
+  keepsOwed: field(199, optional(flag)),
   /** This broker group stores the topic's ordered messages. Absent if not. */
   hasOrder: field(115, optional(flag)),
   /** Classic producers may send every type, whatever `messageTypes` says. */

@@ -3,7 +3,7 @@
 import { onCluster, onGroup } from '../security/access.ts';
 import { field, flag, list, text, u64, type ValueOf } from '../wire/record-fields.ts';
 import { actorOfRequest } from './account.ts';
-import { listOf, word } from './call-fields.ts';
+import { listOf, optional, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { existedInAny, mergeByName } from './route-by.ts';
 
@@ -11,7 +11,14 @@ import { existedInAny, mergeByName } from './route-by.ts';
 export const UNUSED_MS_MIN = 10 * 60 * 1_000;
 
 /** Every verdict but the last keeps the group. Where broker groups differ, the earliest in this list counts. */
-const USE_VERDICTS = ['configured', 'used', 'inFlight', 'deadLetters', 'unused'] as const;
+const USE_VERDICTS = [
+  'configured',
+  'used',
+  'inFlight',
+  'deadLetters',
+  'backlog',
+  'unused',
+] as const;
 export type UseVerdict = (typeof USE_VERDICTS)[number];
 
 const backlog = { topic: field(1, text), lag: field(2, u64) };
@@ -45,11 +52,16 @@ export const groupUsages = defineRequest('groupUsages', 54, {
   isLong: true,
 });
 
-/** Deletes the group with its offsets and its own topics. Refused unless its verdict is `unused` at that moment. */
+/** Deletes the group with its offsets and its own topics. Refused unless its verdict is `unused` at that moment, or an accepted `backlog`. */
 export const groupPrune = defineRequest('groupPrune', 55, {
   needs: ({ group }) => [onGroup(group, 'delete')],
   since: 3,
-  fields: { group: field(1, text), unusedForMs: field(2, u64), actor: actorOfRequest(3) },
+  fields: {
+    group: field(1, text),
+    unusedForMs: field(2, u64),
+    actor: actorOfRequest(3),
+    acceptsLoss: field(4, optional(flag)),
+  },
   answer: answer('groupPruned', 55, { existed: field(1, flag) }),
   routeBy: 'everyGroup',
   merge: existedInAny,

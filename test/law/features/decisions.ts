@@ -6,6 +6,7 @@ import type { Located } from '../../../src/client/every-group.ts';
 import { replays as replayRows } from '../../../src/store/state/features/dead-letters/replay-table.ts';
 import type { Decision, Interval, Send } from '../model/facts.ts';
 import { ABILITY, type Feature, type Stage } from './feature.ts';
+import { KEEPING, letExpire } from './keeping.ts';
 import { recordRetention } from './settings.ts';
 
 const SIZE_LIMIT_BYTES = 8 * KIB;
@@ -286,8 +287,9 @@ export const DECISIONS: readonly Feature[] = [
   {
     name: 'retention by age',
     perMinute: 'once',
-    act: (stage) => {
+    act: async (stage) => {
       const ageMs = stage.random.pick([25_000, 100_000, 3_000_000]);
+      if (!stage.has(KEEPING.name) && stage.random.chance(1, 3)) await letExpire(stage);
       return retain(stage, { kind: 'expiry', topic: null, ageMs }, { ageMsMax: ageMs });
     },
   },

@@ -1,7 +1,15 @@
-/** Topics keep what is unconsumed, so no limit of retention excuses a loss in them (model/keeping.ts). */
-import type { Feature } from './feature.ts';
+/** An operator's choices of what a topic keeps. Without one, the age of the log excuses no loss (model/takers.ts). */
+import type { Feature, Stage } from './feature.ts';
 
-/** No seed chooses it: one unread dead letter stops all retention, which the other runs must reach. */
+export async function letExpire({ ledger, operator, random, topics }: Stage): Promise<void> {
+  const topic = random.pick(topics);
+  ledger.expiringFromMs.set(topic, ledger.nowMs());
+  ledger.tell(null, `${topic} lets unconsumed messages expire`);
+  const change = { topic, mayCreate: false, messageTypes: [], keepsUnconsumed: false };
+  await operator.ask({ kind: 'topicChange', ...change });
+}
+
+/** Not even their own maximum retention excuses a loss in these topics. No seed chooses it, since the other runs must reach that. */
 export const KEEPING: Feature = {
   name: 'keep unconsumed',
   perMinute: 'once',

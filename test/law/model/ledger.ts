@@ -44,6 +44,8 @@ export class Ledger {
   readonly readers: Reader[] = [];
   /** By topic: since when it keeps what is unconsumed. */
   readonly keptFromMs = new Map<string, number>();
+  /** By topic: since when an operator may have let its unconsumed messages expire. */
+  readonly expiringFromMs = new Map<string, number>();
   readonly decisions: Decision[] = [];
   readonly faults: Fault[] = [];
   /** By node: when its replacement ended. */

@@ -83,8 +83,9 @@ function takes(ledger: Ledger, decision: Decision, { reader, send }: Debt, copy:
       const { untilMs } = decision;
       const isKnown = knownFromMs(ledger, reader, send.topic, untilMs) <= send.firstTryMs;
       const isSpared =
-        isKept(ledger, send, { fromMs: oldMs, untilMs }, isKnown) &&
-        holdsBack(ledger, { reader, send }, copy, untilMs);
+        (decision.topic === null && isOwedKept(ledger, { reader, send }, copy, untilMs)) ||
+        (isKept(ledger, send, { fromMs: oldMs, untilMs }, isKnown) &&
+          holdsBack(ledger, { reader, send }, copy, untilMs));
       return oldMs <= decision.untilMs && !isSpared;
     }
     case 'sizeLimit':
@@ -107,25 +108,42 @@ function queuedFromMs({ dueMs, firstTryMs, transaction }: Send): number {
   return Math.max(firstTryMs, (dueMs ?? 0) - SKEW_MS_MAX, transaction?.atMs ?? 0);
 }
 
-/** The size limit spares what a group that polls has not consumed, and what nobody has polled or skipped. */
-function holdsBack(ledger: Ledger, { reader, send }: Debt, copy: Copy, removedMs: number): boolean {
-  if (reader.isBroadcasting) return false;
+/** By default the age of the log takes nothing from a reader of which the broker group has heard. */
+function isOwedKept(ledger: Ledger, debt: Debt, copy: Copy, removedMs: number): boolean {
+  if ((ledger.expiringFromMs.get(debt.send.topic) ?? Infinity) <= removedMs) return false;
+  const heardMs = heardAsReaderMs(ledger, debt, copy, removedMs);
+  return heardMs !== null && isInTime(heardMs, debt.send, removedMs);
+}
+
+/** The leader decides some time before its entry commits. */
+function isInTime(heardMs: number, { firstTryMs }: Send, removedMs: number): boolean {
+  return heardMs <= Math.max(firstTryMs, removedMs - ANSWER_MS_MAX);
+}
+
+/** @returns null if retention waits for no such reader */
+function heardAsReaderMs(
+  ledger: Ledger,
+  { reader, send }: Debt,
+  copy: Copy,
+  removedMs: number,
+): number | null {
+  if (reader.isBroadcasting) return null;
   const isDeletedSince = (each: Decision) =>
     each.kind === 'groupDeletion' &&
     each.group === reader.group &&
     each.untilMs >= send.firstTryMs &&
     each.fromMs <= removedMs;
-  if (ledger.decisions.some(isDeletedSince)) return false;
+  if (ledger.decisions.some(isDeletedSince)) return null;
   // A retry may be stored in the next topic of that name, which the reader has to poll anew.
   const isInNext = ledger.isDeleted(send.topic, send.firstTryMs, copy.storedMs);
-  const knownMs = heardFromMs(
-    ledger,
-    { reader, send },
-    copy,
-    isInNext ? copy.storedMs : send.firstTryMs,
-  );
-  // The leader decides some time before its entry commits.
-  if (knownMs <= Math.max(send.firstTryMs, removedMs - ANSWER_MS_MAX)) return true;
+  return heardFromMs(ledger, { reader, send }, copy, isInNext ? copy.storedMs : send.firstTryMs);
+}
+
+/** The size limit spares what a group that polls has not consumed, and what nobody has polled or skipped. */
+function holdsBack(ledger: Ledger, { reader, send }: Debt, copy: Copy, removedMs: number): boolean {
+  const knownMs = heardAsReaderMs(ledger, { reader, send }, copy, removedMs);
+  if (knownMs === null) return false;
+  if (isInTime(knownMs, send, removedMs)) return true;
   const isPolled = ledger.polls.some(
     (poll) => poll.topic === send.topic && poll.reader !== reader && poll.fromMs < knownMs,
   );

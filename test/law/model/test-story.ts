@@ -5,7 +5,7 @@ import { Ledger } from './ledger.ts';
 export const TOPIC = 'orders';
 export const ALWAYS = { fromMs: 0, untilMs: 1_000_000 };
 export const SIZE_LIMIT = { kind: 'sizeLimit', ...ALWAYS } as const;
-export const EXPIRY = { kind: 'expiry', topic: null, ageMs: 1_000, ...ALWAYS } as const;
+export const EXPIRY = { kind: 'expiry', topic: TOPIC, ageMs: 1_000, ...ALWAYS } as const;
 export const READER: Reader = {
   name: 'billing',
   group: 'billing',

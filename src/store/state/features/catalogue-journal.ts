@@ -5,6 +5,7 @@
 
 import type { Listed } from '../../../base/assert.ts';
 import { crc32 } from '../../../base/crc32.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import { securityText } from '../../../protocol/requests/security.ts';
 import { CATALOGUE_JOURNAL_MAX } from '../limits.ts';
 import type { Tables } from '../tables/tables.ts';
@@ -71,6 +72,8 @@ export function touchOf(tables: Tables, command: Command): Touch | null {
     case 'brokerGroupPut':
       return touch('enters', itemKey('broker-group', command.brokerGroup));
     case 'admin':
+      if (command.deed.kind === 'setFeatureLevel' && command.deed.level >= LEVEL_OF.keepOwed)
+        return touch('changes', itemKey('setting', 'keep-unconsumed'));
       return command.deed.kind === 'require' ? touch('enters', REQUIREMENT_KEY) : null;
     case 'catalogueEnter':
       return tables.topics.get(command.topic) && touch('enters', itemKey('topic', command.topic));

@@ -43,7 +43,12 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
     brings:
       'rotation of the cluster key; revocation of certificates; sign-in through OpenID Connect; properties that do not count for a once key',
   },
-  { level: 7, version: '0.7.0', brings: 'a recorded value for every setting of the cluster' },
+  {
+    level: 7,
+    version: '0.7.0',
+    brings:
+      'a recorded value for every setting of the cluster; retention that keeps what consumer groups are owed',
+  },
 ];
 
 /** The highest feature level that this program supports. */

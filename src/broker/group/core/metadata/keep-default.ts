@@ -8,7 +8,7 @@ import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
 import { keepingTopics, NEW_TOPICS } from '../../../../store/state/features/keeping/tables.ts';
 import type { Settings } from './settings.ts';
-import { topicSettingCommands } from './topic-settings.ts';
+import { keepingCommands, topicSettingCommands } from './topic-settings.ts';
 
 export class KeepDefault {
   readonly #state: DerivedState;
@@ -31,8 +31,12 @@ export class KeepDefault {
    */
   commandsFor(topic: string, wanted: boolean | undefined): readonly Command[] {
     const isNew = this.#state.topic(topic) === null;
-    const keepsUnconsumed = wanted ?? (isNew ? this.#appliesTo(topic) : undefined);
-    return topicSettingCommands(this.#state, topic, { keepsUnconsumed });
+    if (this.#state.featureLevel < LEVEL_OF.keepOwed) {
+      const keepsUnconsumed = wanted ?? (isNew ? this.#appliesTo(topic) : undefined);
+      return topicSettingCommands(this.#state, topic, { keepsUnconsumed });
+    }
+    const isRefused = isNew && !isReservedKind(topic) && !this.#settings.get('keep-unconsumed');
+    return keepingCommands(this.#state, topic, wanted ?? (isRefused ? false : undefined));
   }
 
   /** The command that records this node's setting; null if the log has it already, or it is not set. */

@@ -11,6 +11,7 @@ import {
   valuesOfRows,
   withDefaults,
 } from '../../../../protocol/cluster-settings.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { SettingRow } from '../../../../protocol/requests/settings.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { catalogueHead } from '../../../../store/state/features/catalogue/tables.ts';
@@ -65,7 +66,8 @@ export class Settings {
 
   #default(key: SettingKey) {
     // Feature level 3 has a separate record for this setting (keep-default.ts).
-    if (key === 'keep-unconsumed') return this.#state.rows(keepingTopics).get(NEW_TOPICS) !== null;
+    if (key === 'keep-unconsumed' && this.#state.featureLevel < LEVEL_OF.keepOwed)
+      return this.#state.rows(keepingTopics).get(NEW_TOPICS) !== null;
     // A new broker group may have joined an upgraded cluster.
     const isNew = this.isFounder && this.#state.rows(catalogueHead).get({}) === null;
     return isNew ? CLUSTER_SETTINGS[key].standard : unrecordedDefault(key);

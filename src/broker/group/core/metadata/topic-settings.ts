@@ -1,5 +1,6 @@
 /** Reads, checks and writes the settings that protocol/topic-settings.ts declares. */
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import {
   ALL_TOPIC_SETTINGS,
   type AllTopicSettings,
@@ -11,7 +12,11 @@ import {
 } from '../../../../protocol/topic-settings.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
-import { keepingTopics } from '../../../../store/state/features/keeping/tables.ts';
+import {
+  keepingTopics,
+  LETS_EXPIRE_SETTING,
+  letsExpire,
+} from '../../../../store/state/features/keeping/tables.ts';
 import { liteExpiries } from '../../../../store/state/features/lite/lite-choices.ts';
 import { topicSetting } from '../../../../store/state/features/settings/settings.ts';
 import { maxRetentions } from '../../../../store/state/features/topics/topic-start.ts';
@@ -58,6 +63,24 @@ function storageOf(key: AnyTopicSetting['name']): Storage {
 /** The topic's own setting. */
 export function keepsUnconsumed(state: DerivedState, topic: string): boolean {
   return FROZEN.keepsUnconsumed.read(state, state.topicNumber(topic)) === 1;
+}
+
+/** Records an operator's choice, also a refusal. Requires feature level 7. */
+export function keepingCommands(
+  state: DerivedState,
+  topic: string,
+  keepsUnconsumed: boolean | undefined,
+): readonly Command[] {
+  const commands = topicSettingCommands(state, topic, { keepsUnconsumed });
+  if (keepsUnconsumed !== letsExpire(state.tables, topic)) return commands;
+  const value = keepsUnconsumed ? '' : '1';
+  return [...commands, { kind: 'settingPut', topic, key: LETS_EXPIRE_SETTING, value }];
+}
+
+/** Whether the topic keeps what is owed although no operator has chosen that; or would after `change`. */
+export function keepsOwed(state: DerivedState, topic: string, change: AllTopicSettings = {}) {
+  if (state.featureLevel < LEVEL_OF.keepOwed || change.keepsUnconsumed !== undefined) return false;
+  return !keepsUnconsumed(state, topic) && !letsExpire(state.tables, topic);
 }
 
 /** The settings that are on, or that would be after `change`. */

@@ -1,7 +1,7 @@
 /** Finds the unconsumed messages that retention will soon remove, and those that it may not remove. */
 import { firstWhere } from '../../../../base/first-where.ts';
 import { QueueOffset } from '../../../../base/units.ts';
-import type { Backlog, Expiring, Holder } from '../../../../protocol/requests/outlook.ts';
+import type { Expiring, Holder } from '../../../../protocol/requests/outlook.ts';
 import type { DerivedState, QueueUnit } from '../../../../store/state/derived-state.ts';
 import { replays } from '../../../../store/state/features/dead-letters/replay-table.ts';
 import { Needs, type Reader } from '../../../../store/state/features/keeping/needs.ts';
@@ -33,7 +33,7 @@ type Expiry = (unit: QueueUnit) => number;
 
 export function* scanOutlook(sources: OutlookSources): Generator<void, WholeOutlook> {
   const { state, extent, limits, nowMs } = sources;
-  const needs = new Needs(state.tables);
+  const [needs, chosen] = [new Needs(state.tables), new Needs(state.tables, 'topicAge')];
   const overdueBefore =
     wantedStarts(state, extent, limits, nowMs).wanted.at(-1)?.physicalOffset ?? 0;
   const expiring: Expiring[] = [];
@@ -42,28 +42,30 @@ export function* scanOutlook(sources: OutlookSources): Generator<void, WholeOutl
     yield;
     const name = topic.config.topic;
     const isKept = needs.keeps(name);
-    const expiryOf = expiryIn(sources, name);
-    const isDue = (unit: QueueUnit) => isKept || expiryOf(unit) <= nowMs + RETENTION.warningMs;
+    const expiryOf = expiryIn(sources, name, isKept);
+    const mayExpire = !isKept || (maxRetentionMsOf(state, name) !== null && !chosen.keeps(name));
+    const isDue = (unit: QueueUnit) => expiryOf(unit) <= nowMs + RETENTION.warningMs;
     for (const reader of needs.readersOf(topic)) {
       const [writer] = reader === null ? needs.writersOf(name) : [];
       const group = reader ?? writer ?? '';
-      if (group === '' && !isKept) continue;
+      const whose = {
+        topic: name,
+        group,
+        of: writer === undefined ? 'messages' : 'deadLetters',
+      } as const;
+      const kept = isKept ? yield* backlogOf(state, needs, topic, reader, () => true) : null;
+      if (kept?.oldest) {
+        const { physicalOffset, storeTimestampMs: oldestMs } = kept.oldest;
+        const heldBytes = Math.max(0, extent.endOffset - physicalOffset);
+        const isOverdue = physicalOffset < overdueBefore;
+        holders.push({ ...whose, messageCount: kept.messageCount, oldestMs, heldBytes, isOverdue });
+      }
+      if (group === '' || !mayExpire) continue;
       const { oldest, messageCount } = yield* backlogOf(state, needs, topic, reader, isDue);
       if (oldest === null) continue;
-      const of = writer === undefined ? 'messages' : 'deadLetters';
-      const backlog: Backlog = { topic: name, group, of, messageCount };
-      const { physicalOffset, storeTimestampMs: oldestMs } = oldest;
-      if (isKept) {
-        const heldBytes = Math.max(0, extent.endOffset - physicalOffset);
-        holders.push({
-          ...backlog,
-          oldestMs,
-          heldBytes,
-          isOverdue: physicalOffset < overdueBefore,
-        });
-      } else if (reader === null || !isBeingConsumed(sources, reader, oldestMs, expiryOf(oldest))) {
-        expiring.push({ ...backlog, firstAtMs: expiryOf(oldest) });
-      }
+      const firstAtMs = expiryOf(oldest);
+      if (reader === null || !isBeingConsumed(sources, reader, oldest.storeTimestampMs, firstAtMs))
+        expiring.push({ ...whose, messageCount, firstAtMs });
     }
   }
   return {
@@ -84,23 +86,29 @@ function isBeingConsumed(
   );
 }
 
+function maxRetentionMsOf(state: DerivedState, topic: string): number | null {
+  const topicNumber = state.topicNumber(topicOfLiteHome(topic) ?? topic);
+  return state.rows(maxRetentions).get({ topicNumber })?.maxRetentionMs ?? null;
+}
+
 /** By age, a message is removed with its segment, once the first message of the next segment is old. */
-function expiryIn({ state, extent, limits }: OutlookSources, topic: string): Expiry {
+function expiryIn(
+  { state, extent, limits }: OutlookSources,
+  topic: string,
+  isKept: boolean,
+): Expiry {
   const parent = topicOfLiteHome(topic) ?? topic;
   const minMs = Math.max(state.topic(parent)?.minRetentionMs ?? 0, periodMsOf(state, parent));
-  const own = state.rows(maxRetentions).get({ topicNumber: state.topicNumber(parent) });
+  const ownMs = maxRetentionMsOf(state, topic) ?? Number.POSITIVE_INFINITY;
   const { segments } = extent;
   const byAge = ({ physicalOffset }: QueueUnit): number => {
     const isLater = (at: number) => segments[at]!.physicalOffset > physicalOffset; // below the length
     const next = segments[firstWhere(0, segments.length, isLater)];
-    if (next === undefined || limits.ageMsMax === null) return Number.POSITIVE_INFINITY;
+    if (isKept || next === undefined || limits.ageMsMax === null) return Number.POSITIVE_INFINITY;
     return (state.storeTimeFrom(next.physicalOffset) ?? 0) + limits.ageMsMax;
   };
   return (unit) =>
-    Math.min(
-      Math.max(byAge(unit), unit.storeTimestampMs + minMs),
-      unit.storeTimestampMs + (own?.maxRetentionMs ?? Number.POSITIVE_INFINITY),
-    );
+    Math.min(Math.max(byAge(unit), unit.storeTimestampMs + minMs), unit.storeTimestampMs + ownMs);
 }
 
 /** The reader's unfinished messages among those at the front of each queue for which `isDue` holds. */

@@ -241,7 +241,7 @@ async function* expiredCuts(
   pace: Pace,
 ): AsyncGenerator<readonly Cut[]> {
   const batches = new RemovalBatches(state, pace.queuesPerEntryMax);
-  const [needs, { topics }] = [new Needs(state.tables), state.tables];
+  const [needs, { topics }] = [new Needs(state.tables, 'topicAge'), state.tables];
   for (const { topic: parent } of state.topics()) {
     await pace.step();
     const row = state.rows(maxRetentions).get({ topicNumber: state.topicNumber(parent) });

@@ -33,6 +33,7 @@ import { shownQueues } from '../../core/metadata/shown-queues.ts';
 import { topicRoleOf } from '../../core/metadata/topic-role.ts';
 import {
   checkTopicSettings,
+  keepsOwed,
   topicSettingCommands,
   topicSettingsOf,
 } from '../../core/metadata/topic-settings.ts';
@@ -118,7 +119,11 @@ export class Topics {
     checkTopicName(change.topic);
     // This runs before the check that the topic exists, so that the settings of a new topic are validated too.
     const commands = this.#commandsFor(change, this.#context.state.topic(change.topic));
-    const { isClassicExempt: isExemptNow = false, ...now } = this.describe(change.topic);
+    const {
+      isClassicExempt: isExemptNow = false,
+      keepsOwed: _,
+      ...now
+    } = this.describe(change.topic);
     for (const { name } of ALL_TOPIC_SETTINGS) Reflect.deleteProperty(now, name);
     const chosen =
       change.messageTypes.length === 0 ? now.messageTypes : chosenTypes(change.messageTypes);
@@ -131,6 +136,7 @@ export class Topics {
       ...(isExemptNow && change.messageTypes.length === 0 && { isClassicExempt: true }),
       ...(commands.some(({ kind }) => kind === 'placementPut') && { isFixed: true }),
       ...topicSettingsOf(this.#context.state, change.topic, change),
+      ...(keepsOwed(this.#context.state, change.topic, change) && { keepsOwed: true }),
     };
   }
 
@@ -326,6 +332,7 @@ export function describeTopic(source: Source, config: TopicConfig): TopicDescrip
   const more = {
     ...waiting,
     ...topicSettingsOf(state, config.topic),
+    ...(keepsOwed(state, config.topic) && { keepsOwed: true }),
     ...(hasOrder && { hasOrder }),
   };
   const isExempt = config.messageTypes.length > 0 && isClassicExempt(state, config.topic);

@@ -4,6 +4,7 @@
  * Invariant: a group is judged and its deletion is proposed in the same turn, while its uses and changes wait.
  */
 
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { QUOTA_MEASURES } from '../../../../protocol/quota.ts';
 import {
   type GroupPruneRequest,
@@ -15,6 +16,7 @@ import {
 import type { DerivedState, GroupConfig } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
 import { popModes } from '../../../../store/state/features/consumers/pop-modes.ts';
+import { Needs } from '../../../../store/state/features/keeping/needs.ts';
 import { exclusiveGroups } from '../../../../store/state/features/lite/lite-choices.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
@@ -34,6 +36,7 @@ const WHY_KEPT: Readonly<Record<Exclude<UseVerdict, 'unused'>, string>> = {
   used: 'it is connected or was used recently',
   inFlight: 'it has messages in flight or waiting for a retry',
   deadLetters: 'it has dead letters that were not replayed',
+  backlog: 'it is owed messages that it has not consumed',
 };
 
 export class UnusedGroups {
@@ -63,7 +66,7 @@ export class UnusedGroups {
    * @returns whether the group existed
    * @throws BrokerError forbidden, with the reason to keep it
    */
-  async prune({ group, unusedForMs, actor }: GroupPruneRequest): Promise<boolean> {
+  async prune({ group, unusedForMs, actor, acceptsLoss }: GroupPruneRequest): Promise<boolean> {
     const { locks, proposer, state, uses } = this.#context;
     checkGroupName(group);
     this.#checkRequest(unusedForMs);
@@ -75,7 +78,8 @@ export class UnusedGroups {
       if (config === null) return false;
       this.#requireSettled(group);
       const { verdict } = this.#usageOf(config, unusedForMs, isConnected);
-      if (verdict !== 'unused') throw kept(group, WHY_KEPT[verdict]);
+      const isAccepted = verdict === 'backlog' && acceptsLoss === true;
+      if (verdict !== 'unused' && !isAccepted) throw kept(group, WHY_KEPT[verdict]);
       const unread = topics.filter((topic) =>
         groupsReading(state, topic).every((each) => each === group),
       );
@@ -153,7 +157,12 @@ export class UnusedGroups {
     });
     const { deadLetters } = describeGroup(state, config);
     const hasLetters = deadLetters !== null && deadLetters.messageCount > deadLetters.replayedCount;
-    const verdict = isInFlight ? 'inFlight' : hasLetters ? 'deadLetters' : 'unused';
+    const needs = new Needs(state.tables);
+    // Nodes of 0.6.0 cannot read this verdict.
+    const isOwed =
+      state.featureLevel >= LEVEL_OF.keepOwed && backlog.some(({ topic }) => needs.keeps(topic));
+    const idle = isOwed ? 'backlog' : 'unused';
+    const verdict = isInFlight ? 'inFlight' : hasLetters ? 'deadLetters' : idle;
     return {
       group,
       verdict,

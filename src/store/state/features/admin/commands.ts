@@ -10,6 +10,7 @@ import { adminFormat } from '../../tables/admin/formats.ts';
 import { beginCounting } from '../account/commands.ts';
 import { noteRestore } from '../consumers/restore-points.ts';
 import { defineCommand } from '../define-command.ts';
+import { beginKeeping } from '../keeping/tables.ts';
 
 const OUTCOME_CODE: Readonly<Record<AdminOutcome, number>> = {
   done: 1,
@@ -41,6 +42,7 @@ export const admin = defineCommand(adminFormat, {
     tables.changes.push({ kind: 'admin' });
     const wasTracking = tables.admin.featureLevel >= LEVEL_OF.groupUse;
     const wasCounting = tables.admin.featureLevel >= LEVEL_OF.account;
+    const wasKeeping = tables.admin.featureLevel >= LEVEL_OF.keepOwed;
     const applied = tables.admin.apply(command, index);
     if (!wasTracking && tables.admin.featureLevel >= LEVEL_OF.groupUse) {
       tables.groups.beginTracking(command.line.atMs);
@@ -48,6 +50,7 @@ export const admin = defineCommand(adminFormat, {
     if (!wasCounting && tables.admin.featureLevel >= LEVEL_OF.account) {
       beginCounting(tables, command.line.atMs);
     }
+    if (!wasKeeping && tables.admin.featureLevel >= LEVEL_OF.keepOwed) beginKeeping(tables);
     noteRestore(tables, command.line.action);
     return { kind: 'adminApplied', ...applied };
   },

@@ -5,9 +5,14 @@
  * A message is needed until every consumer group of its topic has finished it. Groups that broadcast do not count, since
  * only their members know the offsets. Without any group, it is needed until one comes or, as a dead letter, until it is
  * replayed. The deletion of a group gives up what was stored until then.
+ *
+ * A topic for which an operator has chosen it keeps all that. From feature level 7 on, so does every other topic, unless
+ * the operator has refused it; but such a topic waits for no first group, and its own limits of age apply.
  */
 import { firstWhere } from '../../../../base/first-where.ts';
 import { QueueOffset } from '../../../../base/units.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import type { LossCause } from '../../../../protocol/requests/account.ts';
 import {
   deadLetterTopicOf,
   groupOfRetryTopic,
@@ -19,7 +24,7 @@ import type { QueueIds } from '../../tables/messages/consume-queues.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
 import { firstUnreplayed } from '../dead-letters/first-unreplayed.ts';
-import { deadOriginals, keepingTopics } from './tables.ts';
+import { deadOriginals, keepingTopics, letsExpire } from './tables.ts';
 
 /** A consumer group; null stands for the first reader of a topic that has none. */
 export type Reader = string | null;
@@ -30,26 +35,29 @@ const EVERY_QUEUE: QueueIds = { from: 0, to: Number.POSITIVE_INFINITY };
 /** Remembers which groups write to which dead-letter topic, so make a new one for each pass. */
 export class Needs {
   readonly #tables: Tables;
-  /** Whether any topic has the setting. */
+  /** If false, no topic keeps anything. */
   readonly keepsAny: boolean;
+  readonly #isAnyChosen: boolean;
+  readonly #keepsByDefault: boolean;
   #writers: Map<string, string[]> | null = null;
 
-  constructor(tables: Tables) {
+  /** @param cause why messages are to be removed */
+  constructor(tables: Tables, cause: LossCause = 'age') {
     const [row] = tables.of(keepingTopics).rows({}, { topicNumber: 1 });
     this.#tables = tables;
-    this.keepsAny = row !== undefined;
+    this.#isAnyChosen = row !== undefined;
+    this.#keepsByDefault = tables.admin.featureLevel >= LEVEL_OF.keepOwed && cause !== 'topicAge';
+    this.keepsAny = this.#isAnyChosen || this.#keepsByDefault;
   }
 
   /**
-   * Whether the topic keeps unconsumed messages: by its own setting, or because it has lite topics, retries or dead
-   * letters of a topic with that setting.
+   * Whether the topic keeps unconsumed messages: for its own readers, or because it has lite topics, retries or dead
+   * letters of a topic that does.
    */
   keeps(topic: string): boolean {
-    if (!this.keepsAny) return false;
-    if (this.#isSet(topic)) return true;
-    const retrying = groupOfRetryTopic(topic);
-    const owners = retrying === null ? this.writersOf(topic) : [retrying];
-    return owners.some((group) => this.#readsKept(group));
+    if (this.#keepsByDefault && this.#keepsOwed(topic)) return true;
+    if (!this.#isAnyChosen) return false;
+    return this.#isSet(topic) || this.#ownersOf(topic).some((group) => this.#readsKept(group));
   }
 
   /** The consumer groups whose dead letters go to the topic. */
@@ -165,6 +173,29 @@ export class Needs {
     return firsts.reduce<number>((lowest, first) => Math.min(lowest, first), NOTHING);
   }
 
+  #keepsOwed(topic: string): boolean {
+    if (letsExpire(this.#tables, topic)) return false;
+    if (groupOfRetryTopic(topic) === null && this.#hasGroup(topic)) return true;
+    return this.#ownersOf(topic).some((group) => {
+      if (this.#tables.groups.get(group) === null) return false;
+      const read = topicsReadBy(this.#tables, group).filter((each) => !groupOfRetryTopic(each));
+      return read.length === 0 || read.some((each) => !letsExpire(this.#tables, each));
+    });
+  }
+
+  #hasGroup(topic: string): boolean {
+    const { groupAccounts, groups, subscribers, topics } = this.#tables;
+    for (const group of groupAccounts.namesOf(topics.get(topic)?.number ?? 0))
+      if (groups.get(group) !== null) return true;
+    return subscribers.groupsOf(topic).length > 0;
+  }
+
+  /** The consumer groups whose retries or dead letters the topic has. */
+  #ownersOf(topic: string): readonly string[] {
+    const retrying = groupOfRetryTopic(topic);
+    return retrying === null ? this.writersOf(topic) : [retrying];
+  }
+
   #rowOf(topic: string) {
     const topicNumber = this.#tables.topics.get(topic)?.number;
     return topicNumber === undefined ? null : this.#tables.of(keepingTopics).get({ topicNumber });
@@ -180,7 +211,9 @@ export class Needs {
 }
 
 /** Whether retention must leave the log before the offset alone. */
-export function isAnyKeptBefore(tables: Tables, beforeOffset: number): boolean {
+export function isAnyKeptBefore(tables: Tables, beforeOffset: number, cause: LossCause): boolean {
+  // What a disaster has destroyed cannot be kept.
+  if (cause === 'disaster' && tables.admin.featureLevel >= LEVEL_OF.keepOwed) return false;
   const needs = new Needs(tables);
   return (
     needs.keepsAny && tables.topics.all().some((each) => needs.isKeptBefore(each, beforeOffset))

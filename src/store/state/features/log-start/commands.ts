@@ -49,13 +49,15 @@ export const advanceLogStart = defineCommand(advanceLogStartFormat, {
     const { physicalOffset: offset, firstIndex: index } = command;
     const isForward = offset > tables.logStart.offset && index > tables.logStart.index;
     const isThere = index <= place.index && offset <= place.offset;
-    if (!isForward || !isThere || holdsBefore(tables, offset) || isAnyKeptBefore(tables, offset)) {
+    const cause = causeOf(command.reason);
+    const isNeeded = () => holdsBefore(tables, offset) || isAnyKeptBefore(tables, offset, cause);
+    if (!isForward || !isThere || isNeeded()) {
       return { kind: 'logStartAdvanced', advanced: false, messageCount: 0, deliveryCount: 0 };
     }
     tables.logStart = { index, offset };
     let messageCount = 0;
     let deliveryCount = 0;
-    const occasion = occasionOf(tables, command, causeOf(command.reason), place);
+    const occasion = occasionOf(tables, command, cause, place);
     for (const topic of tables.topics.all()) {
       const removed = removeOldest(tables, topic, { beforeOffset: offset }, occasion);
       messageCount += removed.messageCount;

@@ -58,7 +58,7 @@ export const floorRaise = defineCommand(floorRaiseFormat, {
     if (topic === null)
       return { kind: 'floorRaised', nextQueueId: toQueueId, isKept: false, deliveryCount: 0 };
     const isOrdered = cause === 'purge' || cause === 'topicDeleted';
-    const needs = isOrdered ? null : new Needs(tables);
+    const needs = isOrdered ? null : new Needs(tables, cause);
     const raise = new Raise(tables, topic, occasionOf(tables, command, cause, place), {
       workLeft: command.workMax,
       keptNeeds: needs?.keeps(command.topic) === true ? needs : null,

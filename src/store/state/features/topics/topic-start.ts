@@ -47,7 +47,8 @@ export const topicPurge = defineCommand(topicPurgeFormat, {
       toQueueId: to = topic.config.queueCount,
     } = command;
     const { cause = 'purge' } = command;
-    if (cause !== 'purge' && new Needs(tables).isKeptBefore(topic, beforeOffset, { from, to }))
+    const needs = new Needs(tables, cause);
+    if (cause !== 'purge' && needs.isKeptBefore(topic, beforeOffset, { from, to }))
       return { kind: 'topicPurged', messageCount: 0, deliveryCount: 0 };
     const occasion = occasionOf(tables, command, cause, place);
     const removed = removeOldest(tables, topic, { beforeOffset, ids: { from, to } }, occasion);
