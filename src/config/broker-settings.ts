@@ -22,6 +22,7 @@ import {
 } from './common-settings.ts';
 import { diskSettings } from './disk-settings.ts';
 import { machineSettings } from './machine-settings.ts';
+import { obsoleteSettings } from './obsolete-settings.ts';
 import { type Problem, problem } from './problem.ts';
 import { REMOTING_PORT, remotingSettings } from './remoting-settings.ts';
 import { flagOf, type ServerSettings, setting, type ValuesOf } from './setting.ts';
@@ -255,6 +256,7 @@ const table = {
   ...clusterSettings,
   ...remotingSettings,
   ...machineSettings,
+  ...obsoleteSettings,
   'member-grace-seconds': setting({
     form: 'number',
     value: 'seconds',

@@ -31,7 +31,7 @@ function settingOf(key: SettingKey): Setting {
   const common = { ...words, schema, isOfCluster: true } as const;
   if (line.form === 'number') return { ...common, form: 'number', value: line.unit };
   if (line.form === 'switch') return { ...common, form: 'switch', value: 'true|false' };
-  return { ...common, form: 'text', value: line.form === 'text' ? 'text' : line.choices.join('|') };
+  return { ...common, form: 'text', value: 'text' };
 }
 
 /** Reads a value as people write it, such as `90d`. The result is not checked. */

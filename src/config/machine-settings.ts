@@ -3,16 +3,6 @@ import * as z from 'zod';
 import { setting } from './setting.ts';
 
 export const machineSettings = {
-  fronts: setting({
-    form: 'number',
-    value: 'count',
-    schema: z.int('must be a whole number').min(0, 'must not be negative'),
-    standard: 0,
-    help: 'no longer needed, and has no effect',
-    more: 'Up to 0.4.0 it started child processes for gRPC clients. The broker now serves them itself, at less cost.',
-    example: '0',
-    isObsolete: true,
-  }),
   'leader-spreading': setting({
     form: 'text',
     value: 'on|off',

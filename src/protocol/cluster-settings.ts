@@ -57,7 +57,6 @@ export type SettingDeclaration = Words<SettingValue> &
   (
     | ({ readonly form: 'number'; readonly isWhole: boolean } & Range)
     | { readonly form: 'switch' }
-    | { readonly form: 'choice'; readonly choices: readonly string[] }
     | ({ readonly form: 'text' } & Syntax)
   );
 
@@ -71,11 +70,6 @@ const amount = (line: Words<number> & Range) =>
   ({ ...line, form: 'number', isWhole: line.unit === 'bytes' || line.unit === 'count' }) as const;
 const onOff = (line: Words<boolean>) => ({ ...line, form: 'switch' }) as const;
 const words = (line: Words<string> & Syntax) => ({ ...line, form: 'text' }) as const;
-
-/** One of a few words, without blanks. */
-function choice<const Word extends string>(choices: readonly Word[], line: Words<NoInfer<Word>>) {
-  return { ...line, form: 'choice', choices } as const;
-}
 
 const ANY = Number.MAX_SAFE_INTEGER;
 const OIDC = { isRecordedOnly: true, since: LEVEL_OF.signIn } as const;
@@ -126,15 +120,6 @@ export const CLUSTER_SETTINGS = {
     more: 'The official Node.js, C# and Rust consumers read at most 4 MiB including the properties: a larger message becomes a dead letter of their consumer group. With 4128768, every message fits. Stored messages are unaffected.',
     example: '4128768',
   }),
-  'classic-repeats': choice(['store', 'drop'], {
-    standard: 'store',
-    upgraded: 'drop',
-    standardText: 'store; drop in a cluster that was upgraded from 0.3.0 or earlier',
-    isPerTopic: true,
-    help: 'what to do with a repeated classic send whose first answer may have been lost',
-    more: '`store` can duplicate a retry after a leader election. `drop` avoids that, but can lose a message if an application sends one `Message` object twice on purpose.',
-    example: 'drop',
-  }),
   'once-ignored-properties': words({
     standard: NO_IGNORED_PROPERTIES,
     isPerTopic: true,
@@ -152,7 +137,7 @@ export const CLUSTER_SETTINGS = {
     max: CAPACITY_MAX,
     standard: DEFAULT_CAPACITIES['topics-max'],
     help: `topics in each broker group, at most ${CAPACITY_MAX}`,
-    more: `Retry and dead-letter topics count too. ${CAPACITY_EFFECT} Upgrade name servers of 0.2.0 or earlier before you raise it: they drop a broker group with more than 30,000 topics from the routes.`,
+    more: `Retry and dead-letter topics count too. ${CAPACITY_EFFECT}`,
     example: '50000',
   }),
   'consumer-groups-max': amount({
@@ -305,6 +290,12 @@ export const CLUSTER_SETTINGS = {
   }),
 } as const satisfies Record<string, SettingDeclaration>;
 
+/** The manual of 0.6.0 has this key, so files and commands accept it with this warning. */
+export const OBSOLETE_SETTING = {
+  key: 'classic-repeats',
+  warning: 'classic-repeats has no effect: a classic send that may be a repeat is always stored',
+} as const;
+
 export type SettingKey = keyof typeof CLUSTER_SETTINGS;
 export type SettingValues = {
   readonly [Key in SettingKey]: (typeof CLUSTER_SETTINGS)[Key]['standard'];
@@ -354,10 +345,6 @@ export function valueOfText(key: SettingKey, text: string): SettingValue {
 export function valueProblem(key: SettingKey, value: unknown): string | null {
   const line = declarationOf(key);
   if (line.form === 'switch') return typeof value === 'boolean' ? null : 'must be true or false';
-  if (line.form === 'choice') {
-    const isKnown = line.choices.some((word) => word === value);
-    return isKnown ? null : `must be ${line.choices.join(' or ')}`;
-  }
   if (line.form === 'text')
     return typeof value === 'string' && line.isValid(value) ? null : `must be ${line.syntax}`;
   const ofUnit = line.unit === 'count' ? '' : ` of ${line.unit}`;

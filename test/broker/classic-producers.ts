@@ -9,7 +9,7 @@ import { readMessageAt } from '../../src/broker/group/core/messages/message-read
 import { formatProperties } from '../../src/protocol/message/message-properties.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import type { Frame } from '../../src/protocol/remoting/frame.ts';
-import type { ManualClock } from '../memory/manual-clock.ts';
+import { type ManualClock, settled } from '../memory/manual-clock.ts';
 import { TOPIC } from './broker-fixture.ts';
 import { type ClassicClient, openClassic } from './classic-client.ts';
 
@@ -56,8 +56,29 @@ export async function openTwoNodes(
     equal(answer.code, RESPONSE_CODE.success, answer.remark ?? '');
     return answer;
   };
+  /** Runs `meanwhile` while the send waits for its commit. */
+  const sendSlowly = async (
+    client: ClassicClient,
+    meanwhile: () => Promise<void>,
+    properties: Properties = {},
+  ) => {
+    replica.commitMode = 'held';
+    const answer = client.request(REQUEST_CODE.sendMessageV2, fieldsOf(0, properties), 'pay');
+    while (replica.openCount === 0) await settled();
+    await meanwhile();
+    replica.commitMode = 'auto';
+    replica.commitOpen();
+    await settled();
+    return answer;
+  };
   return {
     ...fixture,
+    sendSlowly,
+    /** The message is stored, and its client gets an error. */
+    sendTimingOut: async (client: ClassicClient, properties: Properties = {}) => {
+      const answer = await sendSlowly(client, () => clock.advanceSettling(3_000), properties);
+      equal(answer?.code, RESPONSE_CODE.serviceNotAvailable);
+    },
     a: await openNode(NodeId('a')),
     b: await openNode(NodeId('b')),
     fieldsOf,

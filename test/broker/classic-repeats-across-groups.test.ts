@@ -1,9 +1,10 @@
 /** One message object, sent twice through the classic ports of different broker groups (docs/messages.md#repeated-sends). */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import type { LocalOffset } from '../../src/base/units.ts';
 import { SendBatcher } from '../../src/broker/cluster/send-batcher.ts';
 import { BrokerError, type EncodedSend } from '../../src/broker/common/broker-api.ts';
-import { CLASSIC_REPEATS, MOVED_SENDS } from '../../src/broker/common/limits/produce.ts';
+import { MOVED_SENDS } from '../../src/broker/common/limits/produce.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { TOPIC } from './broker-fixture.ts';
@@ -13,9 +14,8 @@ import { storedAt, wholeQueue } from './moved-scene.ts';
 
 type Scene = Awaited<ReturnType<typeof openScene>>;
 
-async function openScene(t: TestContext, { more = '', queueId = 0, isStoring = false } = {}) {
-  const ownSettings = { 'classic-repeats': isStoring ? 'store' : 'drop' } as const;
-  const scene = await openGroups(t, { ownSettings });
+async function openScene(t: TestContext, { more = '', queueId = 0 } = {}) {
+  const scene = await openGroups(t);
   const { groups, clock, a, b } = scene;
   for (const [at, { groupId: brokerGroup }] of groups.all.entries()) {
     const row = { brokerGroup, number: at + 1, isLeaving: false, heir: '' };
@@ -108,7 +108,7 @@ for (const [what, prepare, first, between, second] of SITUATIONS) {
     test(`${what}: a retry gets the first receipt, once (${name})`, async (t) => {
       const scene = await openScene(t, form);
       await prepare(scene);
-      await scene.sendUnheard(scene[first]);
+      await scene.sendRefused(scene[first]);
       await between(scene);
       await scene.send(scene[second]);
       equal(await scene.copyCount(), 1);
@@ -120,74 +120,41 @@ for (const [what, prepare, first, between, second] of SITUATIONS) {
 }
 
 for (const [what, prepare, first, between, second] of SITUATIONS) {
-  test(`${what}: under \`store\`, only a send that got no OK has a retry`, async (t) => {
-    for (const [begin, counts] of [
-      ['sendRefused', [1, 2]],
-      ['sendUnheard', [2, 3]],
-    ] as const) {
-      const scene = await openScene(t, { isStoring: true });
-      await prepare(scene);
-      await scene[begin](scene[first]);
-      await between(scene);
-      for (const count of counts) {
-        await scene.send(scene[second]);
-        equal(await scene.copyCount(), count, begin);
-      }
-    }
+  test(`${what}: a send whose OK may have been lost has no retry`, async (t) => {
+    const scene = await openScene(t);
+    await prepare(scene);
+    await scene.sendUnheard(scene[first]);
+    await between(scene);
+    await scene.send(scene[second]);
+    equal(await scene.copyCount(), 2);
   });
 }
 
 test('two groups that ask for one unheard receipt do not both get it', async (t) => {
-  const { groups, a, b, c, send, sendUnheard, copyCount } = await openScene(t);
+  const { groups, a, b, c, send, sendRefused, copyCount } = await openScene(t);
   await groups.createFixed([a]);
-  await sendUnheard(a);
+  await sendRefused(a);
   await Promise.all([send(b), send(c)]);
   equal(await copyCount(), 2);
 });
 
 test('if the group of the first send is silent, the message is stored again', async (t) => {
-  const { groups, a, b, send, sendUnheard } = await openScene(t);
+  const { groups, a, b, send, sendRefused } = await openScene(t);
   await groups.createFixed([b]);
-  await sendUnheard(a);
+  await sendRefused(a);
   a.isSilent = true;
   await send(b);
   deepEqual(await wholeQueue(groups), ['M', 'M']);
 });
 
-for (const [name, form] of Object.entries(FORMS)) {
-  for (const via of ['the same connection', 'another group'] as const) {
-    test(`a slow owner: the retry of a late answer through ${via} is no second copy, however long it waits (${name})`, async (t) => {
-      const { groups, clock, a, b, c, connect, sendOn } = await openScene(t, form);
-      await groups.createFixed([b]);
-      const held: (() => void)[] = [];
-      groups.intercept = async ({ request }, pass) => {
-        const answer = await pass();
-        if (request.kind === 'sendDrafts') await new Promise<void>((resolve) => held.push(resolve));
-        return answer;
-      };
-      const answerAfter = async (ms: number, sending: Promise<unknown>) => {
-        while (held.length === 0) await settled();
-        await clock.advanceSettling(ms);
-        groups.intercept = ms < CLASSIC_REPEATS.patienceMs ? (_, pass) => pass() : groups.intercept;
-        held.shift()?.();
-        await sending;
-      };
-      const client = await connect(a);
-      await answerAfter(3_100, sendOn(client));
-      await answerAfter(2_000, sendOn(via === 'another group' ? await connect(c) : client));
-      deepEqual(await wholeQueue(groups), ['M']);
-    });
-  }
-}
-
 test('the offset id of a retry after a close names the group that has the message', async (t) => {
-  const { groups, a, b, closeAllButB, send, sendUnheard } = await openScene(t);
+  const { groups, a, b, closeAllButB, send, sendRefused } = await openScene(t);
   await groups.createSpread(1);
-  const offsetOf = async (sent: ReturnType<typeof send>) =>
-    BigInt(`0x${(await sent).fields.get('msgId')?.slice(-16)}`);
-  const first = await offsetOf(sendUnheard(a));
+  await sendRefused(a);
+  const first = a.replica.state.queueUnit(TOPIC, 0, 0 as LocalOffset)!.physicalOffset;
   await closeAllButB();
-  equal(await offsetOf(send(b)), first + (1n << 53n));
+  const offsetId = (await send(b)).fields.get('msgId');
+  equal(BigInt(`0x${offsetId?.slice(-16)}`), BigInt(first) + (1n << 53n));
 });
 
 test('a closed group that is down holds up classic sends once, and they keep their order', async (t) => {

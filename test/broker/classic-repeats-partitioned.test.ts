@@ -19,10 +19,8 @@ const NODES = ['n1', 'n2', 'n3'].map(NodeId);
 const [N1, N2] = NODES as [NodeId, NodeId];
 
 /** The three nodes have their own classic ports and receipts, and share the gateway of n1. */
-async function openScene(t: TestContext, repeats: 'store' | 'drop' = 'drop') {
-  const { groups, clock, a, b } = await openGroups(t, {
-    ownSettings: { 'classic-repeats': repeats },
-  });
+async function openScene(t: TestContext) {
+  const { groups, clock, a, b } = await openGroups(t);
   await groups.createFixed([b]);
   a.replica.membership = bootstrapMembership(
     NODES.map((nodeId) => ({ nodeId, raftAddress: nodeId })),
@@ -66,7 +64,7 @@ for (const [which, first, second] of [
   ['second', N2, N1],
 ] as const) {
   test(`a send on purpose is stored again if the node of the ${which} send is cut off`, async (t) => {
-    const { cutOff, send, copyCount } = await openScene(t, 'store');
+    const { cutOff, send, copyCount } = await openScene(t);
     cutOff.add(N1);
     await send(first);
     await send(second);
@@ -74,20 +72,11 @@ for (const [which, first, second] of [
   });
 }
 
-test('a retry is stored once if the node of the first send was cut off and is back', async (t) => {
-  const { cutOff, send, sendUnheard, copyCount } = await openScene(t);
-  cutOff.add(N1);
-  await sendUnheard(N1);
-  cutOff.clear();
-  await send(N2);
-  equal(await copyCount(), 1);
-});
-
-test('a retry during an election is stored once if the node of the first send has stopped', async (t) => {
+test('a send whose OK may have been lost is stored again during an election', async (t) => {
   const { cutOff, leaderless, send, sendUnheard, copyCount } = await openScene(t);
   await sendUnheard(N1);
   cutOff.add(N1);
   leaderless.add(N2);
   await send(N2);
-  equal(await copyCount(), 1);
+  equal(await copyCount(), 2);
 });

@@ -1,15 +1,14 @@
-/** With `classic-repeats: drop`, as in an upgraded cluster, a classic send is a retry if its sender can have missed the first answer. */
+/** A classic application sends one message object again on purpose, and each OK has its copy. */
 import { deepEqual, equal, notEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { CLASSIC_REPEATS } from '../../src/broker/common/limits/produce.ts';
 import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import type { Frame } from '../../src/protocol/remoting/frame.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';
 import { classicPull } from './both-ports.ts';
 import { numberIn } from './classic-client.ts';
-import { openTwoNodes, QUEUE_IDS } from './classic-producers.ts';
+import { batchedOf, openTwoNodes, QUEUE_IDS } from './classic-producers.ts';
 
 const HALF = { TRAN_MSG: 'true', PGROUP: 'producers' };
 const placeIn = ({ fields }: Frame) => fields.get('msgId');
@@ -113,19 +112,15 @@ for (const [kind, properties] of Object.entries({
   delayed: { DELAY: '1' },
   half: HALF,
 })) {
-  for (const error of ['the connection breaks', 'the node dies'] as const) {
-    test(`${error}: the retry of a ${kind} send at another node and queue gets the first receipt, once`, async (t) => {
-      const { a, b, clock, replica, send } = await openTwoNodes(t);
-      const first = await send(a.client, 1, properties);
-      if (error === 'the node dies') a.die();
-      else await a.client.hangUp();
-      replica.loseLeadership(null);
-      replica.lead();
-      await clock.advanceSettling(2_000);
-      deepEqual((await send(b.client, 2, properties)).fields, first.fields);
-      notEqual(placeIn(await send(b.client, 2, properties)), placeIn(first));
-    });
-  }
+  test(`the retry of a ${kind} send at another node and queue gets the first receipt, once`, async (t) => {
+    const { a, b, broker, replica, send, sendSlowly } = await openTwoNodes(t);
+    await sendSlowly(a.client, () => a.client.hangUp().then(turn), properties);
+    replica.loseLeadership(null);
+    replica.lead();
+    const retry = await send(b.client, 2, properties);
+    deepEqual([numberIn(retry, 'queueId'), broker.counters.classicRetries], [0, 1]);
+    notEqual(placeIn(await send(b.client, 2, properties)), placeIn(retry));
+  });
 }
 
 test('that a receipt was heard outlives the node that gave it', async (t) => {
@@ -135,47 +130,6 @@ test('that a receipt was heard outlives the node that gave it', async (t) => {
   a.die();
   await send(b.client);
   deepEqual(counts(), [3, 0, 0, 0]);
-});
-
-test('after the time in which senders retry, it is a new message', async (t) => {
-  const { a, b, clock, counts, send } = await openTwoNodes(t);
-  for (const UNIQ_KEY of ['x', 'y']) await send(a.client, 0, { UNIQ_KEY });
-  a.die();
-  await clock.advanceSettling(CLASSIC_REPEATS.retryMs);
-  await send(b.client, 1, { UNIQ_KEY: 'x' });
-  await clock.advanceSettling(1);
-  await send(b.client, 1, { UNIQ_KEY: 'y' });
-  deepEqual(counts(), [2, 1, 0, 0]);
-});
-
-test('an answer on an open connection without a sign of life can have been missed', async (t) => {
-  const { a, b, clock, counts, send } = await openTwoNodes(t);
-  await send(a.client);
-  a.client.isDeaf = true;
-  await clock.advanceSettling(3_000);
-  let isAnswered = false;
-  const retry = send(b.client, 1).finally(() => {
-    isAnswered = true;
-  });
-  await until(
-    () => isAnswered,
-    () => turn().then(() => clock.advanceSettling(100)),
-  );
-  await retry;
-  deepEqual(counts(), [1, 0, 0, 0]);
-});
-
-test('attempts that have waited in a stalled node are stored once, in either order', async (t) => {
-  const { a, b, clock, counts, fieldsOf, send } = await openTwoNodes(t);
-  const stalled = (UNIQ_KEY: string) => {
-    const fields = { ...fieldsOf(0, { UNIQ_KEY }), g: clock.wallMs() - 3_000 };
-    return a.client.ask(REQUEST_CODE.sendMessageV2, fields, 'pay');
-  };
-  const late = await stalled('x');
-  equal(placeIn(await send(a.client, 1, { UNIQ_KEY: 'x' })), placeIn(late));
-  await send(b.client, 1, { UNIQ_KEY: 'y' });
-  equal((await stalled('y')).code, RESPONSE_CODE.serviceNotAvailable);
-  deepEqual(counts(), [1, 1, 0, 0]);
 });
 
 test('the gateway repeats a send after a change of leader, and so a second send of the object', async (t) => {
@@ -193,11 +147,18 @@ test('the gateway repeats a send after a change of leader, and so a second send 
 });
 
 test('a batch is retried as a whole, and is new when it was answered or has other members', async (t) => {
-  const { a, b, bodiesOf, sendBatch } = await openTwoNodes(t);
-  const first = await sendBatch(a.client, ['x', 'y', 'x']);
-  a.die();
+  const { a, b, bodiesOf, clock, fieldsOf, replica, sendBatch } = await openTwoNodes(t);
+  replica.commitMode = 'held';
+  const body = Buffer.concat(['x', 'y', 'x'].map((id) => batchedOf(id, id)));
+  const failing = a.client.request(REQUEST_CODE.sendBatchMessage, fieldsOf(0, {}), body);
+  await until(() => replica.openCount > 0);
+  await clock.advanceSettling(3_000);
+  replica.commitMode = 'auto';
+  replica.commitOpen();
+  equal((await failing)?.code, RESPONSE_CODE.serviceNotAvailable);
   await sendBatch(b.client, ['y', 'z']);
-  equal(placeIn(await sendBatch(b.client, ['x', 'y', 'x'])), placeIn(first));
+  await sendBatch(b.client, ['x', 'y', 'x']);
+  equal((await bodiesOf(0)).join(''), 'xyx' + 'yz');
   await sendBatch(b.client, ['x', 'y', 'x']);
   equal((await bodiesOf(0)).join(''), 'xyx' + 'yz' + 'xyx');
   await sendBatch(b.client, ['y', 'z'], ['Y', 'z']);

@@ -36,10 +36,9 @@ async function openSeveral(t: TestContext) {
   return scene;
 }
 
-test('one classic message object is stored for each of its keys, also with classic-repeats drop', async (t) => {
+test('one classic message object is stored for each of its keys', async (t) => {
   const scene = await openClassic(t);
   await runAt(scene, 'topic', 'create', TOPIC, '--once', '1h');
-  await runAt(scene, 'cluster', 'settings', 'set', 'classic-repeats', 'drop');
   const client = await scene.connect();
   for (const keys of ['abab', 'cb']) {
     const answers = await Promise.all(

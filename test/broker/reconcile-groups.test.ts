@@ -15,10 +15,6 @@ import { backUp, finishAll, restore } from './restore-scene.ts';
 async function openScene(t: TestContext, isFixed: boolean) {
   const scene = await aCluster(t);
   const { a, groups } = scene;
-  await scene.ask(
-    { kind: 'settingPut', key: 'classic-repeats', value: 'drop', isDryRun: false },
-    a,
-  );
   await scene.create(1, isFixed);
   const kept = backUp(a);
   return {

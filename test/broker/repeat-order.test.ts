@@ -9,15 +9,13 @@ import { settled } from '../memory/manual-clock.ts';
 import { ClassicClient } from './classic-client.ts';
 import { batchedOf, openTwoNodes } from './classic-producers.ts';
 
-type Rule = 'store' | 'drop';
-
-async function openScene(t: TestContext, rule: Rule) {
+async function openScene(t: TestContext) {
   const sockets: Socket[] = [];
   // Before the ports close, which wait for their connections.
   t.after(() => {
     for (const socket of sockets) socket.destroy();
   });
-  const scene = await openTwoNodes(t, { isFounder: rule === 'store' });
+  const scene = await openTwoNodes(t);
   const { clock, fieldsOf } = scene;
   /** The name is id and body. */
   const write = (client: ClassicClient, name: string, form = 'plain') => {
@@ -67,47 +65,45 @@ const WAYS: Readonly<Record<string, (scene: Scene) => Promise<ClassicClient>>> =
   },
 };
 
-for (const rule of ['store', 'drop'] as const) {
-  for (const [way, connectionOf] of Object.entries(WAYS)) {
-    test(`${rule}: an object that is sent again ${way} keeps its place`, async (t) => {
-      for (const form of ['plain', 'decoded', 'batch']) {
-        const scene = await openScene(t, rule);
-        await scene.pipeline(scene.a.client, ['x', 'y'], form);
-        const client = await connectionOf(scene);
-        await scene.pipeline(client, [...'x1y2x3x4'], form);
-        await scene.pipeline(client, [...'y5x6'], form);
-        equal((await scene.bodiesOf(0)).join(''), 'xy' + 'x1y2x3x4' + 'y5x6', form);
-      }
-    });
-  }
-
-  test(`${rule}: an object keeps its place while its first send waits for its answer`, async (t) => {
-    const { a, bodiesOf, pipeline } = await openScene(t, rule);
-    await pipeline(a.client, [...'x1x2xx3']);
-    await pipeline(a.client, [...'y4y5'], 'decoded');
-    equal((await bodiesOf(0)).join(''), 'x1x2xx3' + 'y4y5');
-  });
-
-  test(`${rule}: a pool of 1,000 objects keeps its order at both nodes`, async (t) => {
-    const { a, b, bodiesOf, pipeline } = await openScene(t, rule);
-    const pool = Array.from({ length: 1_000 }, (_, at) => `m${at}`);
-    for (const { client } of [a, b, a]) await pipeline(client, pool);
-    deepEqual(await bodiesOf(0), [...pool, ...pool, ...pool]);
-  });
-
-  test(`${rule}: two nodes see one address, port and millisecond, and each OK has its copy`, async (t) => {
+for (const [way, connectionOf] of Object.entries(WAYS)) {
+  test(`an object that is sent again ${way} keeps its place`, async (t) => {
     for (const form of ['plain', 'decoded', 'batch']) {
-      const { connectTwins, counts, write } = await openScene(t, rule);
-      const [atA, atB] = await connectTwins();
-      const [first, second] = [await write(atA, 'x', form), await write(atB, 'x', form)];
-      deepEqual([first.code, second.code, counts()[0]], [0, 0, 2], form);
-      notEqual(first.fields.get('msgId'), second.fields.get('msgId'));
+      const scene = await openScene(t);
+      await scene.pipeline(scene.a.client, ['x', 'y'], form);
+      const client = await connectionOf(scene);
+      await scene.pipeline(client, [...'x1y2x3x4'], form);
+      await scene.pipeline(client, [...'y5x6'], form);
+      equal((await scene.bodiesOf(0)).join(''), 'xy' + 'x1y2x3x4' + 'y5x6', form);
     }
   });
 }
 
+test(`an object keeps its place while its first send waits for its answer`, async (t) => {
+  const { a, bodiesOf, pipeline } = await openScene(t);
+  await pipeline(a.client, [...'x1x2xx3']);
+  await pipeline(a.client, [...'y4y5'], 'decoded');
+  equal((await bodiesOf(0)).join(''), 'x1x2xx3' + 'y4y5');
+});
+
+test(`a pool of 1,000 objects keeps its order at both nodes`, async (t) => {
+  const { a, b, bodiesOf, pipeline } = await openScene(t);
+  const pool = Array.from({ length: 1_000 }, (_, at) => `m${at}`);
+  for (const { client } of [a, b, a]) await pipeline(client, pool);
+  deepEqual(await bodiesOf(0), [...pool, ...pool, ...pool]);
+});
+
+test(`two nodes see one address, port and millisecond, and each OK has its copy`, async (t) => {
+  for (const form of ['plain', 'decoded', 'batch']) {
+    const { connectTwins, counts, write } = await openScene(t);
+    const [atA, atB] = await connectTwins();
+    const [first, second] = [await write(atA, 'x', form), await write(atB, 'x', form)];
+    deepEqual([first.code, second.code, counts()[0]], [0, 0, 2], form);
+    notEqual(first.fields.get('msgId'), second.fields.get('msgId'));
+  }
+});
+
 test('a node that has failed a send proves nothing about its twin at another node', async (t) => {
-  const { a, b, connectTwins, counts, fieldsOf, pipeline, write } = await openScene(t, 'store');
+  const { a, b, connectTwins, counts, fieldsOf, pipeline, write } = await openScene(t);
   const [atA, atB] = await connectTwins();
   await write(atA, 'm');
   a.die();
@@ -118,7 +114,7 @@ test('a node that has failed a send proves nothing about its twin at another nod
 });
 
 test('a silent node holds up a queue for 200 ms, and then for less', async (t) => {
-  const { a, b, bodiesOf, clock, pipeline, replica } = await openScene(t, 'store');
+  const { a, b, bodiesOf, clock, pipeline, replica } = await openScene(t);
   await pipeline(a.client, ['x', 'y']);
   a.fallSilent();
   for (const [names, waitMs] of [
@@ -137,32 +133,31 @@ test('a silent node holds up a queue for 200 ms, and then for less', async (t) =
 });
 
 test('a repeat that is recognised after later sends were stored fails, and can be sent again', async (t) => {
-  const { a, b, bodiesOf, clock, pipeline, write } = await openScene(t, 'drop');
-  await pipeline(a.client, ['x']);
-  await a.client.hangUp();
+  const { a, b, bodiesOf, clock, pipeline, sendTimingOut, write } = await openScene(t);
+  await sendTimingOut(a.client, { UNIQ_KEY: 'pay' });
   clock.advance(1);
   // Both look like the retry to the leader, and only one gets its receipt.
   let release: (() => void) | undefined;
-  const { claim } = b.told;
+  const { prove } = b.told;
   t.mock.method(
     b.told,
-    'claim',
-    async (...given: Parameters<typeof claim>) => {
+    'prove',
+    async (...given: Parameters<typeof prove>) => {
       await new Promise<void>((resolve) => {
         release = resolve;
       });
-      return claim.apply(b.told, given);
+      return prove.apply(b.told, given);
     },
     { times: 1 },
   );
-  const repeat = write(b.client, 'x');
+  const repeat = write(b.client, 'pay');
   while (release === undefined) await settled();
   await pipeline(b.client, ['1']);
-  await pipeline(await a.connect(), ['x']);
+  await pipeline(await a.connect(), ['pay']);
   release();
   const refusal = await repeat;
   equal(refusal.code, RESPONSE_CODE.serviceNotAvailable);
   match(refusal.remark ?? '', /later sends of its connection have overtaken it/);
-  await pipeline(b.client, ['x', '2']);
-  equal((await bodiesOf(0)).join(''), 'x1x2');
+  await pipeline(b.client, ['pay', '2']);
+  equal((await bodiesOf(0)).join(''), 'pay1pay2');
 });

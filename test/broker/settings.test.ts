@@ -148,7 +148,7 @@ test("a change reaches every broker group, and a new one takes the cluster's val
 test("a topic's own value reaches every broker group, and goes with the topic", async (t) => {
   const { a, b, clock, groups } = await openGroups(t, { ...JOINING, isFounder: true });
   const create = { kind: 'topicChange', topic: TOPIC, mayCreate: true, messageTypes: [] } as const;
-  const key = 'classic-repeats';
+  const key = 'once-ignored-properties';
   const settled = async () => {
     await clock.advanceSettling(SETTLE_MS);
     return groups.all.map(({ broker }) => broker.settings.get(key, TOPIC)).join();
@@ -169,14 +169,14 @@ test("a topic's own value reaches every broker group, and goes with the topic", 
   await settled();
   await a.call(create);
   await settled();
-  await setTo('drop');
-  deepEqual([await settled(), b.broker.settings.get(key)], ['drop,drop,drop', 'store']);
+  await setTo('id');
+  deepEqual([await settled(), b.broker.settings.get(key)], ['id,id,id', 'none']);
   await setTo('inherit');
-  equal(await settled(), 'store,store,store');
-  await setTo('drop');
+  equal(await settled(), 'none,none,none');
+  await setTo('id');
   await a.call({ kind: 'topicDelete', topic: TOPIC });
   await a.call(create);
-  equal(await settled(), 'store,store,store');
+  equal(await settled(), 'none,none,none');
 });
 
 test('a new broker group brings no recorded values into an upgraded cluster', async (t) => {
@@ -189,7 +189,7 @@ test('a new broker group brings no recorded values into an upgraded cluster', as
     groups.all.map(({ broker }) => broker.settings.recorded),
     [{}, {}],
   );
-  equal(b.broker.settings.get('classic-repeats'), 'drop');
+  equal(b.broker.settings.get('body-size-bytes-max'), 4_128_768);
   deepEqual((await b.call({ kind: 'catalogueStanding', withDifferences: true })).differences, []);
 });
 

@@ -44,7 +44,8 @@ for (const release of RELEASES.filter(({ level }) => level >= SERVED_LEVEL_MIN))
           }
           const read = decode();
           const retired = RETIRED_FIELDS[call.request.kind];
-          const request = { ...call.request, ...(retired && { [retired]: undefined }) };
+          const absent = Object.fromEntries((retired ?? []).map((name) => [name, undefined]));
+          const request = { ...call.request, ...absent };
           deepEqual(knownPart(read, call), { ...call, request, remainingMs: 2_000 });
           const written = codec.encodeCall({ ...read, remainingMs: 2_000.7 });
           if (retired === undefined) equal(hex(written), bytes[i], JSON.stringify(call));

@@ -1,4 +1,4 @@
-/** What the release before declares but never uses at its highest level. The numbers stay reserved (docs/format/requests.md). */
+/** What the release before declares but does not need at its highest level. The numbers stay reserved (docs/format/requests.md). */
 
 /** Kinds of requests and of answers. */
 export const RETIRED_KINDS: readonly string[] = [
@@ -10,8 +10,8 @@ export const RETIRED_KINDS: readonly string[] = [
 ];
 
 /** By kind of request. */
-export const RETIRED_FIELDS: Readonly<Record<string, string>> = {
-  receive: 'relay',
-  receiptHeard: 'entryNode',
-  idsKnown: 'idHashes',
+export const RETIRED_FIELDS: Readonly<Record<string, readonly string[]>> = {
+  receive: ['relay'],
+  receiptHeard: ['bornTimestampMs', 'isKnownHeard', 'waitedMs', 'entryNode'],
+  idsKnown: ['idHashes'],
 };

@@ -1,5 +1,6 @@
 /** The simulation finds each planted loss, with all features on. */
 import { test } from 'node:test';
+import { SentReceipts } from '../../src/broker/front/sessions/sent-receipts.ts';
 import { QueueFence } from '../../src/broker/group/core/leader/queue-fence.ts';
 import type { Violation } from './model/facts.ts';
 import {
@@ -197,6 +198,7 @@ for (const { bug, foundBy = 'unaccounted', mix, plant, stressed } of CANARIES) {
   test(`found: ${bug}`, async (t) => {
     // The broker's own assertion would stop it before the law sees the harm.
     if (plant === trustsItsCatalogue) t.mock.method(QueueFence.prototype, 'assertInSpan', () => {});
+    if (plant === dropsInDoubt) t.mock.method(SentReceipts.prototype, 'prove', async () => true);
     const hasSeveral = stressed.includes('several groups');
     const optionsOf = () => ({
       ...(mix ?? (hasSeveral ? RARE : SHORT)),

@@ -47,11 +47,15 @@ export function guessesRepetitions(isGuessed: (request: SendRequest) => boolean)
   };
 }
 
-/** The leader asks for no proof, whatever the cluster has chosen. */
+/** The leader takes it for a proof if no node knows of the first answer. So must the producer's node. */
 export function dropsInDoubt(): Plant {
   return (options) => {
-    const ownSettings = withOverrides(options.ownSettings, { 'classic-repeats': 'drop' } as const);
-    return createBroker({ ...options, ownSettings });
+    const askFront = (async (request) => {
+      const answer = await options.askFront(request);
+      const isInDoubt = answer.kind === 'receiptFate' && !answer.isHeard;
+      return isInDoubt ? { ...answer, isUnanswered: true } : answer;
+    }) as typeof options.askFront;
+    return createBroker({ ...options, askFront });
   };
 }
 

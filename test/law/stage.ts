@@ -64,7 +64,6 @@ export async function openStage(options: StageOptions): Promise<Stage> {
   };
   const autoCreateTopics =
     random.chance(1, shape === undefined ? 2 : 8) && !features.has(FIXED_TOPICS);
-  const troubleMs: World['troubleMs'] = new Map();
   const cluster = new Cluster({
     timeline,
     random,
@@ -77,17 +76,13 @@ export async function openStage(options: StageOptions): Promise<Stage> {
     saw,
     onBug,
     onElection: (leader) => {
-      troubleMs.set('brokers', ledger.nowMs());
       ledger.tell(null, `${leader} leads`);
     },
     fallsSilent: (who) => ledger.fallsSilent(who),
     onLeaderlessPull: (pull) => ledger.leaderlessPulls.push(pull),
     onReplicaViolation: (sentence) => ledger.violate('replica', sentence, null, null),
   });
-  ledger.classicRepeats = new Prng(seed, 'classic repeats').pick(['store', 'drop'] as const);
-  cluster.settings['classic-repeats'] = ledger.classicRepeats;
   cluster.settings['delay-levels'] = DELAY_LEVELS;
-  saw(`classic-repeats: ${ledger.classicRepeats}`);
   await startGroups(cluster, features);
   const world: World = {
     timeline,
@@ -95,7 +90,6 @@ export async function openStage(options: StageOptions): Promise<Stage> {
     ledger,
     saw,
     programs: new Set(),
-    troubleMs,
     isCalm: false,
     grpc: { ...OFFICIAL_SETTINGS, routeMs: clientPeriodMs({ has }, OFFICIAL_SETTINGS.routeMs) },
     network: cluster,

@@ -202,7 +202,6 @@ function worldOf(stack: StackWorld, ledger: Ledger): World {
       ledger,
     ),
     programs: new Set(),
-    troubleMs: new Map(),
     calmMs: 0,
     isCalm: true,
     has: () => false,

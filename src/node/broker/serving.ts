@@ -104,7 +104,6 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
       ...metricSourcesOf(node),
       messaging,
       diskRoom,
-      asksForFronts: options.settings.fronts > 0,
     },
     isDraining: () => isStopping,
     isCaughtUp: () => broker.freshness.contact.isCaughtUp,

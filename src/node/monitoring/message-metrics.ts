@@ -125,17 +125,6 @@ export function writeCalls(
   );
 }
 
-/** Versions up to 0.4.0 had front processes, and wrote these if the setting `fronts` asked for some. */
-export function writeNoFronts(text: MetricsText): void {
-  const help = 'Obsolete: there are no front processes.';
-  const states = ['serving', 'starting'].map((state) => ({ labels: { state }, value: 0 }));
-  text.gauge('mqraft_fronts', help, states);
-  text.counter('mqraft_front_restarts_total', help, 0);
-  text.gauge('mqraft_front_connections', help, []);
-  text.counter('mqraft_front_cpu_seconds_total', help, []);
-  text.gauge('mqraft_front_resident_bytes', help, []);
-}
-
 export function writeTransactions(
   text: MetricsText,
   counters: BrokerCounters,

@@ -34,7 +34,6 @@ import {
   writeCalls,
   writeDelayed,
   writeMessages,
-  writeNoFronts,
   writeTransactions,
 } from './message-metrics.ts';
 import { MetricsText, type Sample } from './metrics-text.ts';
@@ -53,8 +52,6 @@ export interface MetricsSources {
   readonly counters: BrokerCounters;
   /** The gRPC endpoint. */
   readonly messaging: MessagingMetrics;
-  /** The obsolete setting `fronts` is above 0. */
-  readonly asksForFronts?: boolean;
   /** null when it is not known. */
   diskRoom(): RoomReport | null;
   /** null for a replica without snapshots. */
@@ -116,7 +113,6 @@ export class NodeMetrics {
     writeMessages(text, counters, this.#replica);
     writeTransactions(text, counters, this.#replica);
     writeCalls(text, counters, messaging);
-    if (this.#sources.asksForFronts) writeNoFronts(text);
     writeDelayed(text, counters, this.#replica);
     if (lags !== null) this.#writeTraffic(text, lags, status, seriesMax);
     if (outlook !== undefined) writeOutlook(text, outlook, seriesMax);

@@ -113,8 +113,6 @@ function SetValue({ row, onClose }: { readonly row: Row; readonly onClose: () =>
     setValue(next);
     setPlans(null);
   };
-  const choices =
-    line.form === 'switch' ? ['true', 'false'] : line.form === 'choice' ? line.choices : null;
   return (
     <Confirmation
       title={key}
@@ -127,12 +125,12 @@ function SetValue({ row, onClose }: { readonly row: Row; readonly onClose: () =>
     >
       <p>{settings.help(key)}</p>
       <div class="fields">
-        {choices === null ? (
+        {line.form !== 'switch' ? (
           <TextField label={settings.value} value={value} onChange={edit} isRequired isWide />
         ) : (
           <ChoiceField<string>
             label={settings.value}
-            choices={Object.fromEntries(choices.map((each) => [each, each]))}
+            choices={{ true: 'true', false: 'false' }}
             value={value}
             onChange={edit}
           />

@@ -23,7 +23,6 @@ const HELP_ZH: Readonly<Record<SettingKey, string>> = {
   'keep-unconsumed': '新主题在保留期之后仍保留消费者组尚未消费的消息',
   'auto-create-topics': '首次使用时自动创建主题',
   'body-size-bytes-max': '消息体的最大字节数，64 KiB 至 6 MiB',
-  'classic-repeats': '首次应答可能已丢失时，如何处理 Remoting 客户端重复发送的消息',
   'once-ignored-properties':
     '同一 ONCE_KEY 的多次发送之间允许不同的用户属性（链路追踪上下文除外，它总是被忽略）',
   'oidc-issuer': '人员登录所用的 OpenID Connect 身份提供方',

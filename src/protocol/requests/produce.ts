@@ -217,16 +217,10 @@ export const receiptHeard = defineRequest('receiptHeard', 28, {
   answeredBy: 'askedNode',
   fields: {
     physicalOffset: field(1, physicalOffset),
-    /** The born time of the send that would get the same receipt. */
-    bornTimestampMs: field(2, u64),
-    /** The asking node knows that the receipt arrived; the asked node records that. */
-    isKnownHeard: field(3, flag),
+    // Fields 2, 3, 5 and 6 are reserved.
     /** A node of another broker group claims the receipt from this entry group. The receipt then counts as heard. */
     claimedFrom: field(4, optional(text)),
-    /** How long that send has been in the cluster. */
-    waitedMs: field(5, optional(u32)),
-    // Field 6 is reserved.
-    /** Asks for proof instead: the receipt counts as heard unless a node took this send and wrote no OK for it. */
+    /** The receipt counts as heard unless a node took this send and wrote no OK for it. */
     firstSend: field(7, optional(text), { since: 4 }),
     /** The leader asks before it decides. Nothing is recorded, and `isHeard` is set only if a node knows it. */
     isDryRun: field(8, optional(flag), { since: 4 }),

@@ -73,7 +73,7 @@ test('sends of any three forms keep their order, at the leader and at a follower
     }
   }));
 
-test('an object that is sent again after a restart is stored, unless its topic drops it', () =>
+test('an object that is sent again after a restart is stored, whatever `classic-repeats` says', () =>
   owning(async (owner) => {
     const { cluster, run, connect } = await openScene(owner, 1);
     const topics = ['storing', 'dropping'];
@@ -87,6 +87,6 @@ test('an object that is sent again after a restart is stored, unless its topic d
     await cluster.kill('n1', 'SIGTERM');
     await cluster.startNode('n1');
     await cluster.leader();
-    deepEqual(await sendToEach(), [1, 0]);
-    equal((await cluster.metrics('n1'))?.get('mqraft_classic_retries_total'), 1);
+    deepEqual(await sendToEach(), [1, 1]);
+    equal((await cluster.metrics('n1'))?.get('mqraft_classic_retries_total'), 0);
   }));

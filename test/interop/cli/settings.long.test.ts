@@ -52,20 +52,16 @@ test(
     }),
 );
 
-test(
-  '`fronts` is accepted, the log says once that it is not needed, and its metrics report none',
-  TIMEOUT,
-  () =>
-    owning(async (owner) => {
-      const cluster = await TestCluster.start({ nodeCount: 1, brokerArgs: ['--fronts', '2'] });
-      owner.after(() => cluster.close());
-      const { grpc, http } = cluster.node('n1');
-      await startProducer(owner, grpc, 'orders');
-      equal(cluster.logOf('n1').match(/fronts is no longer needed/g)?.length, 1);
-      const metrics = await (await fetch(`http://${http}/metrics`)).text();
-      match(metrics, /^mqraft_fronts\{state="serving"\} 0$/m);
-      match(metrics, /^mqraft_front_restarts_total 0$/m);
-    }),
+test('obsolete settings are accepted, and the log says once that each is not needed', TIMEOUT, () =>
+  owning(async (owner) => {
+    const brokerArgs = ['--fronts', '2', '--classic-repeats', 'drop'];
+    const cluster = await TestCluster.start({ nodeCount: 1, brokerArgs });
+    owner.after(() => cluster.close());
+    const { grpc } = cluster.node('n1');
+    await startProducer(owner, grpc, 'orders');
+    equal(cluster.logOf('n1').match(/fronts is no longer needed/g)?.length, 1);
+    equal(cluster.logOf('n1').match(/classic-repeats is no longer needed/g)?.length, 1);
+  }),
 );
 
 test('the option of `mq-raft dev` for automatic topics holds at each start', TIMEOUT, () =>

@@ -117,19 +117,9 @@ export class ClassicProducer {
 
   #mayBeRepetition(send: Send): boolean {
     const { host, world } = this.wire.program;
-    const troubleMs = Math.max(...[host, 'brokers'].map((at) => world.troubleMs.get(at) ?? -1));
     const isEqual = (other: Send) =>
       other !== send && other.token === send.token && other.topic === send.topic;
-    // A node that was cut off before the first send, and still is, cannot tell the others about its answer.
-    const isSilent = (nodes: Send['nodes']) =>
-      world.ledger.laggings.some(
-        ({ isCutOff, node, untilMs }) =>
-          isCutOff && untilMs >= send.firstTryMs && nodes.has(node) && !send.nodes.has(node),
-      );
-    const isOpen = ({ failures, firstTryMs, nodes }: Send) =>
-      world.ledger.classicRepeats === 'drop'
-        ? firstTryMs <= troubleMs || isSilent(nodes)
-        : failures.some(({ isOwnCopy }) => !isOwnCopy);
+    const isOpen = ({ failures }: Send) => failures.some(({ isOwnCopy }) => !isOwnCopy);
     return world.ledger.sends.some(
       (other) => isEqual(other) && SENDERS.get(other) === host && isOpen(other),
     );
@@ -184,7 +174,6 @@ export class ClassicProducer {
         timeoutMs: untilMs - program.nowMs,
       });
       if (answer?.code === 0) return { answer, brokerName };
-      program.troubled();
       const why = `${brokerName} (${to}): ${answer?.remark ?? 'no answer'}`;
       const isOwnCopy = isRetry({ topic });
       const failure = { host: program.host, brokerGroup, node: to, fromMs, why, isOwnCopy };

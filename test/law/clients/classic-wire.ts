@@ -96,7 +96,6 @@ export class ClassicWire {
       const end = (answer: Frame | null): void => {
         connection.open.delete(opaque);
         timer.cancel();
-        if (answer === null) program.troubled();
         if (program.isAlive) resolve(answer);
       };
       const timer = program.after(timeoutMs, () => end(null));

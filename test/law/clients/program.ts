@@ -118,7 +118,6 @@ export class Program {
     link.onCut(() => {
       this.#links.delete(link);
       if (this.isAlive) this.cutsAtMs.push(this.world.timeline.wallMs());
-      this.troubled();
     });
     link.beforeAnswer = () => this.#befall(link);
     return { node, link };
@@ -127,10 +126,6 @@ export class Program {
   /** @returns resolves when the request or answer of this name may arrive; null: it is not held */
   hold(port: 'request' | 'answer', name: string | number): Promise<void> | null {
     return this.world.network.waits?.hold(port, () => String(name)) ?? null;
-  }
-
-  troubled(): void {
-    this.world.troubleMs.set(this.host, this.nowMs);
   }
 
   /** As a machine that sleeps: it loses its connections, and keeps its memory. */
@@ -145,7 +140,6 @@ export class Program {
     const overdue = this.#overdue ?? [];
     this.#overdue = null;
     if (this.#suspension !== null) this.#suspension.untilMs = this.nowMs;
-    this.troubled();
     for (const act of overdue) this.after(this.world.random.below(WAKE_MS_MAX), act);
   }
 
@@ -162,7 +156,6 @@ export class Program {
     if (mishap === null || world.isCalm) return;
     world.saw(`answer ${mishap}`);
     world.ledger.tell(null, `a connection of ${this.host} is hit: ${mishap}`);
-    this.troubled();
     world.ledger.faults.push({ host: this.host, fromMs: this.nowMs, untilMs: this.nowMs });
     if (mishap === 'cut') link.cut();
     else link.freeze(world.random.pick(FREEZE_MS));

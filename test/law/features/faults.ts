@@ -13,8 +13,7 @@ export function aimMsOf({ isSmall }: Stage): number {
   return isSmall ? 30 : 2_000;
 }
 
-export function trouble({ ledger, troubleMs }: Stage, text: string): void {
-  troubleMs.set('brokers', ledger.nowMs());
+export function trouble({ ledger }: Stage, text: string): void {
   ledger.tell(null, text);
 }
 
@@ -110,7 +109,6 @@ export const FAULTS: readonly Feature[] = [
       const brokers = stage.cluster.pick();
       trouble(stage, `nothing commits in ${brokers.options.name} for ${forMs} ms`);
       await asFault(stage, () => brokers.stall(forMs));
-      stage.troubleMs.set('brokers', stage.ledger.nowMs());
       return true;
     },
   },

@@ -177,13 +177,7 @@ export const SENDS: readonly Feature[] = [
   {
     name: 'classic sends',
     perMinute: 12,
-    marks: [
-      'request sendDrafts',
-      'classic retry',
-      'sent again after a failure',
-      'classic-repeats: store',
-      'classic-repeats: drop',
-    ],
+    marks: ['request sendDrafts', 'classic retry', 'sent again after a failure'],
     act: async (stage) => (await sendClassic(stage, 'none')).answer !== null,
   },
   ...(['zlib', 'lz4', 'zstd'] as const).map((codec) => ({

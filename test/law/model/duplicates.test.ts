@@ -6,7 +6,6 @@ import { ALWAYS, Story, TOPIC } from './test-story.ts';
 /** A classic send whose tries were all made at broker-a, and stored in these broker groups. */
 function storedIn(...brokerGroups: readonly string[]) {
   const story = new Story([], true);
-  story.ledger.classicRepeats = 'drop';
   const send = story.begin();
   Object.assign(send, { port: 'classic', key: null });
   const copies = brokerGroups.map((name, at) => story.store(send, at, name));
@@ -24,17 +23,16 @@ test('a try that a later one has overtaken is stored, also if the OK of that was
   deepEqual([verdictOf(1_500), verdictOf(2_500)], [['twice', 'twice'], []]);
 });
 
-test('a classic retry is stored after waiting for a broker group that is cut off (seed 1312594400)', () => {
-  const verdictOf = ({ waitedMs = 1_500, cutOff = 'broker-a', untilMs = 4_000, ...sent }) => {
+test('a classic retry is stored if the broker group of the first try is cut off (seed 1312594400)', () => {
+  const verdictOf = ({ cutOff = 'broker-a', untilMs = 4_000, ...sent }) => {
     const { copies, send, story } = storedIn('broker-a', 'broker-a');
     Object.assign(send, { asked: ['broker-a', 'broker-b'] }, sent);
-    Object.assign(copies[1]!, { storedMs: copies[1]!.storedMs + waitedMs });
+    Object.assign(copies[1]!, { storedMs: copies[1]!.storedMs + 1_500 });
     story.ledger.cuts.push({ fromMs: 0, untilMs, parts: (_, to) => to === cutOff });
     return story.verdictOf(judgeDuplicates);
   };
   deepEqual(verdictOf({}), []);
   for (const other of [
-    { waitedMs: 1_499 },
     { cutOff: 'broker-c' },
     { untilMs: 500 },
     { port: 'grpc' },
@@ -43,47 +41,20 @@ test('a classic retry is stored after waiting for a broker group that is cut off
     deepEqual(verdictOf(other), ['twice'], JSON.stringify(other));
 });
 
-test('a classic retry is stored after waiting for a broker group without a leader (seed 763223249)', () => {
-  const verdictOf = (brokerGroup: string, waitedMs = 1_500) => {
+test('a classic retry is stored if the broker group of the first try has no leader (seed 763223249)', () => {
+  const verdictOf = (brokerGroup: string) => {
     const { copies, send, story } = storedIn('broker-a', 'broker-a');
     send.asked.splice(0, Infinity, 'broker-b', 'broker-a');
-    Object.assign(copies[1]!, { storedMs: copies[1]!.storedMs + waitedMs });
+    Object.assign(copies[1]!, { storedMs: copies[1]!.storedMs + 1_500 });
     story.ledger.silences.push({ brokerGroup, ...ALWAYS });
     return story.verdictOf(judgeDuplicates).join();
   };
-  const verdicts = [verdictOf('broker-b'), verdictOf('broker-c'), verdictOf('broker-b', 1_499)];
-  deepEqual(verdicts, ['', 'twice', 'twice']);
+  deepEqual(['broker-b', 'broker-c'].map(verdictOf), ['', 'twice']);
 });
 
-test('a try may be stored after another one has waited in vain, and was refused (seed 7100323)', () => {
-  const verdictOf = (waitedMs: number) => {
-    const { copies, send, story } = storedIn('broker-a', 'broker-a');
-    Object.assign(send, { asked: ['broker-a', 'broker-b'], okMs: null });
-    Object.assign(copies[1]!, { storedMs: 2_600 });
-    const failure = { host: '10.2.0.1', brokerGroup: 'broker-b', node: 'n4', why: '', code: 14 };
-    send.failures.push({ ...failure, fromMs: 1_000, untilMs: 1_000 + waitedMs });
-    send.triedMs.set(copies[1]!.bornMs, 2_590);
-    story.ledger.cuts.push({ fromMs: 0, untilMs: 1_200, parts: () => true });
-    return story.verdictOf(judgeDuplicates);
-  };
-  deepEqual([verdictOf(1_500), verdictOf(100)], [[], ['twice']]);
-});
-
-test('with classic-repeats drop, a retry is stored after one at another broker group got no answer (seed 1104005329)', () => {
-  const verdictOf = (failed: object) => {
-    const { copies, send, story } = storedIn('broker-a', 'broker-a');
-    const [fromMs = 0, untilMs = 0] = copies.map(({ bornMs }) => send.triedMs.get(bornMs)!);
-    const failure = { host: '10.2.0.1', brokerGroup: 'broker-b', node: 'n4', why: '' };
-    send.failures.push({ ...failure, fromMs: fromMs + 1, untilMs, ...failed });
-    return story.verdictOf(judgeDuplicates).join();
-  };
-  deepEqual([{}, { code: 14 }, { brokerGroup: 'broker-a' }].map(verdictOf), ['', 'twice', 'twice']);
-});
-
-test('with classic-repeats store, a retry is stored only after a missing answer, or the silence of the node that gave it', () => {
+test('a classic retry is stored only after a missing answer, or the silence of the node that gave it', () => {
   const verdictOf = (answer: { code?: number }, who?: { node?: string; brokerGroup?: string }) => {
     const { send, story } = storedIn('broker-a', 'broker-a');
-    story.ledger.classicRepeats = 'store';
     const failure = { host: '10.2.0.1', brokerGroup: 'broker-a', node: 'n1', why: '' };
     send.failures.push({ ...failure, ...answer, fromMs: 0, untilMs: 1_500 });
     if (who !== undefined) story.ledger.silences.push({ ...who, ...ALWAYS });

@@ -14,8 +14,6 @@ import { type Ledger, storedUntilMs } from './ledger.ts';
 
 /** Half of the time until the first check of a transaction. */
 const HALF_RETRY_MS = 3_000;
-/** How long the broker group of a classic retry waits for that of the first try. */
-const CLAIM_MS = 1_500;
 
 /** What the manual promises for a send. Each is a check. */
 type Promised = 'one copy' | 'one copy in each broker group' | 'one copy for each try';
@@ -125,18 +123,10 @@ function isInDoubt(
 ): boolean {
   if (!isClassic(send) || a.bornMs === b.bornMs) return false;
   const [earlier, retry] = a.bornMs < b.bornMs ? [a, b] : [b, a];
-  if (hasWaitedInVain(ledger, send, earlier, retry)) return true;
   const [fromMs, retriedMs] = [send.triedMs.get(earlier.bornMs)!, send.triedMs.get(retry.bornMs)!];
   // The broker may have written an OK that never arrived.
   const isUnanswered = ({ code, untilMs }: Failure) =>
     code === undefined && fromMs <= untilMs && untilMs <= retriedMs;
-  if (ledger.classicRepeats === 'drop') {
-    // The receipt is released once, and only the broker group that took it knows what became of its OK.
-    const firstAsked = send.asked[[...send.triedMs.keys()].indexOf(earlier.bornMs)];
-    const mayHaveTaken = (each: Failure) =>
-      each.brokerGroup !== firstAsked && each.fromMs > fromMs && each.untilMs >= earlier.storedMs;
-    return send.failures.some((each) => isUnanswered(each) && mayHaveTaken(each));
-  }
   if (send.failures.some(isUnanswered)) return true;
   const untilMs = Math.max(a.storedMs, b.storedMs);
   const tookIt = send.failures.filter((each) => each.untilMs >= fromMs && each.fromMs < retriedMs);
@@ -161,28 +151,6 @@ function wasUnreachable(
     ...laggings.filter(({ isCutOff, node }) => isCutOff && nodes.includes(node)),
     ...cuts.filter(({ parts }) => way.some((a) => way.some((b) => a !== b && parts(a, b)))),
   ].some((each) => each.fromMs <= untilMs && fromMs <= each.untilMs);
-}
-
-/** A later try has waited for the broker group of the earlier one, which had no leader or was cut off from its own. */
-function hasWaitedInVain(
-  { cuts, silences }: Ledger,
-  send: Send,
-  earlier: Copy,
-  retry: Copy,
-): boolean {
-  const tries = [...send.triedMs.keys()];
-  const [to = '', brokerGroup = ''] = [earlier, retry].map(
-    ({ bornMs }) => send.asked[tries.indexOf(bornMs)],
-  );
-  const last = { brokerGroup, fromMs: send.triedMs.get(retry.bornMs)!, untilMs: retry.storedMs };
-  return [...send.failures, last].some(({ brokerGroup: from, fromMs, untilMs }) => {
-    const askedMs = Math.max(fromMs, earlier.storedMs);
-    if (from === to || untilMs - askedMs < CLAIM_MS || untilMs > retry.storedMs) return false;
-    return [
-      ...cuts.filter((cut) => cut.parts(from, to)),
-      ...silences.filter((silence) => silence.brokerGroup === to),
-    ].some((each) => each.fromMs < untilMs && each.untilMs > askedMs);
-  });
 }
 
 /** Two broker groups had each taken a try before the loss. The heir of one takes its copy, which is then beside the other. */

@@ -27,7 +27,6 @@ test('the tries at one broker group are stored in two only if it has passed them
 test('a failed classic try is stored again only after a later one has taken the receipt', () => {
   const verdictOf = (secondStoredMs: number) => {
     const story = new Story();
-    story.ledger.classicRepeats = 'drop';
     const send = Object.assign(story.begin(), { port: 'classic' });
     story.store(send, 0);
     story.store(send, 1);
@@ -137,7 +136,6 @@ test('no try is resent beside its live copy, although the lost log had the messa
 test('a lost try is resent beside its retry only if it is classic', () => {
   const verdictOf = (port: Send['port'], retriedAt: string) => {
     const story = new Story([], true);
-    story.ledger.classicRepeats = 'drop';
     const send = Object.assign(story.begin(), { port });
     const lost = story.store(send, 0);
     lost.events.push({ kind: 'siteLoss', group: null, atMs: lost.storedMs + 1_000 });
@@ -395,7 +393,6 @@ test('a repeat without a copy needs an equal message that is stored, and that on
     if (first === 'consumed') story.consume(send, copy!);
     send.okMs = null;
     Object.assign(story.ledger.begin(TOPIC, send), { okMs: 5_000, mayBeRepetition: true });
-    story.ledger.classicRepeats = 'drop';
     return story.verdictOf((ledger) => judgeMessages(ledger, 0));
   };
   deepEqual([verdictOf('unstored'), verdictOf('stored')], [['unaccounted'], ['unaccounted']]);

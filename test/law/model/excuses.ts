@@ -36,10 +36,6 @@ export const LOSSES = {
   reset: { when: 'a reset skipped it', row: COMMAND },
   newerThanBackup: { when: 'it was stored or passed on after what was restored', row: RESTORE },
   lostWithGroup: { when: 'no disk of its broker group is left', row: FAILOVER },
-  droppedRepeat: {
-    when: 'it was a repeat in doubt, and was dropped',
-    row: 'that is sent again on purpose, in a case of doubt',
-  },
 } as const satisfies Record<string, Citation>;
 
 /** Why a reader is not owed a message that got an OK. Each cites a promise. */

@@ -27,7 +27,7 @@ export interface Send extends Contents {
   transaction: { outcome: 'open' | 'commit' | 'rollback'; atMs: number } | null;
   /** `asked`: the outcome is not known. */
   recall: 'asked' | 'done' | null;
-  /** An equal send before it had a try without an OK; with `classic-repeats: drop`, any fault may lie between them. */
+  /** An equal send before it had a try without an OK. */
   mayBeRepetition: boolean;
   /** The application has called `send` only once with this body, so the broker can tell every retry. */
   isSingle: boolean;

@@ -18,7 +18,7 @@ import { heardFromMs } from './known.ts';
 import type { Ledger } from './ledger.ts';
 import { isDeadSince, judgeLetters } from './letters.ts';
 import { excuseOfReset, lastOpening, resetsBefore } from './openings.ts';
-import { repeatFateOf, storedEqualsOf } from './repeats.ts';
+import { isRetry, storedEqualsOf } from './repeats.ts';
 import { isLeftAtStart } from './starts.ts';
 import { type Debt, hasTaken, mayTake } from './takers.ts';
 import { lagReportsOf } from './undone.ts';
@@ -37,7 +37,7 @@ export function entriesOf(ledger: Ledger): readonly Entry[] {
   const answered = ledger.sends.filter(({ okMs }) => okMs !== null);
   // The OK of a recognised retry is a promise about the try that was stored.
   const retried = answered.flatMap((send) =>
-    repeatFateOf(ledger, send) === 'retry' ? storedEqualsOf(ledger, send) : [],
+    isRetry(ledger, send) ? storedEqualsOf(ledger, send) : [],
   );
   return [...new Set([...answered, ...retried])].flatMap((send) =>
     ledger.readers
@@ -47,8 +47,7 @@ export function entriesOf(ledger: Ledger): readonly Entry[] {
 }
 
 function verdictOf(ledger: Ledger, reader: Reader, send: Send): Fate {
-  const repeatFate = repeatFateOf(ledger, send);
-  if (repeatFate !== null) return repeatFate;
+  if (isRetry(ledger, send)) return 'retry';
   const owed = lastOpening(ledger, reader, send);
   const fate = fateOf(ledger, reader, send, owed);
   if (fate !== 'open') return fate;

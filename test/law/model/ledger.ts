@@ -79,8 +79,6 @@ export class Ledger {
   readonly #failed = new Set<Account>();
   /** From then on, every consumer group has a running member. */
   faultsEndedMs = Infinity;
-  /** The setting `classic-repeats` of the run. */
-  classicRepeats: 'store' | 'drop' = 'store';
   readonly nowMs: () => number;
   /** Whether the run has several broker groups. */
   readonly hasSeveral: boolean;

@@ -44,8 +44,6 @@ export interface World {
   readonly ledger: Ledger;
   /** The clients that run. */
   readonly programs: Set<Program>;
-  /** By host, or `brokers`: when an answer may last have been lost there. */
-  readonly troubleMs: Map<string, number>;
   /** A world of small/, with one topic and one consumer group. Bursts are shorter there, and mishaps more likely. */
   readonly isSmall: boolean;
   readonly topics: readonly string[];

@@ -35,15 +35,13 @@ export const RECENT_SENDS = {
 
 /** How the classic port tells a retry from a message that is sent again on purpose. */
 export const CLASSIC_REPEATS = {
-  /** Clients wait 3 s for an answer. Only `classic-repeats: drop` treats a later answer as doubtful. */
+  /** Clients wait 3 s for an answer, so an equal send that follows sooner on its connection is no retry. */
   patienceMs: 2_700,
   /** An application may repeat a failed send once its route is new, which takes up to 30 s. */
   retryMs: 60_000,
-  /** Timeout of a liveness probe on a connection. The node that asks waits 1 s. */
-  probeMs: 800,
   /** How long the broker group that took the first send has to say whether its answer arrived. */
   claimMs: 1_500,
-  /** Receipts kept per node, as many as the de-duplication window holds. 40 bytes each, allocated on demand. */
+  /** Receipts kept per node, as many as the de-duplication window holds. 8 bytes each, allocated on demand. */
   toldMax: 2 ** 20,
   keptMs: 120_000,
   /** Receipts that a second send has asked for. */

@@ -34,12 +34,12 @@ import { ConnectionSeat } from './clients/connection-seat.ts';
 import { classicConsumers } from './clients/consumer-sessions.ts';
 import { LastSends, SendSlots } from './clients/last-sends.ts';
 import { LocalMembers } from './clients/local-members.ts';
+import { ProducerConnection } from './clients/producer-connection.ts';
 import { dispatch, isSend } from './dispatch.ts';
 import { DroppedRequests } from './dropped-requests.ts';
 import { type Environment, type Handler, mayPublish, type Peer } from './environment.ts';
 import { CLASSIC_SHARES, REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { PlainSends, Producer } from './plain-sends.ts';
-import { ProducerConnection } from './repeated-sends.ts';
 import { pushReply } from './replying.ts';
 import { TrafficMeter } from './traffic-meter.ts';
 import { ClassicProducers } from './transactions.ts';
@@ -267,9 +267,7 @@ class Clients {
     const [gone, polling] = [sharedAbortController(), sharedAbortController()];
     // A few kinds of call listen directly; openCallsMax bounds them.
     setMaxListeners(0, gone.signal, polling.signal);
-    const recipient = new ProducerConnection(this.#environment.clock, (...asked) =>
-      peer.request(...asked),
-    );
+    const recipient = new ProducerConnection();
     const peer: Peer = {
       recipient,
       latestSends: new LastSends(this.#sendSlots),

@@ -27,14 +27,14 @@ import {
 import { NEVER } from '../../common/call-scope.ts';
 import { NAME_LIMITS } from '../../common/limits/metadata.ts';
 import { senderOf } from '../../common/message-identity.ts';
-import { NO_LISTENER, type SendTimes } from '../sessions/sent-receipts.ts';
+import { NO_LISTENER, type ProducerConnection } from './clients/producer-connection.ts';
 import { admitted, requestNameOf } from './dispatch.ts';
 import type { Environment, Handler, Peer } from './environment.ts';
 import { signatureOfFields } from './frame-signature.ts';
 import { REMOTING_LIMITS } from './limits.ts';
 import { hostDigitsOf } from './place-id.ts';
 import { PlainMessages, type SharedParts } from './plain-messages.ts';
-import { type ProducerConnection, suffixOf } from './repeated-sends.ts';
+import { suffixOf } from './repeated-sends.ts';
 import { isRetryTopic } from './send-back.ts';
 import { answerToSend, clientIdOf, occasionOfBatch } from './sending.ts';
 
@@ -88,7 +88,9 @@ export class Producer {
   }
 }
 
-interface PlainSend extends EncodedSend, SendTimes {
+interface PlainSend extends EncodedSend {
+  /** Monotonic. */
+  readonly arrivedAtMs: number;
   readonly plainId: PlainProperties;
   /** Holds the drafts, from `draftAt` on. */
   readonly block: DataView;
@@ -218,7 +220,6 @@ export class PlainSends {
       frame,
       opaque: this.#reader.isOneway ? null : this.#reader.opaque,
       turn: producer.peer.latestSends.turn,
-      bornTimestampMs: parts.bornTimestampMs,
       arrivedAtMs,
     };
     return send;
@@ -230,8 +231,8 @@ export class PlainSends {
     const recipient = opaque === null ? NO_LISTENER : producer.recipient;
     const places = result instanceof Error ? [] : result;
     const [first] = places;
-    const isUsual = first !== undefined && places.every(isNewHere) && recipient.state !== 'cut';
-    if (!isUsual || !told.tryTell(first.physicalOffset, send, recipient, clock.monotonicMs())) {
+    const isUsual = first !== undefined && places.every(isNewHere) && !recipient.isCut;
+    if (!isUsual || !told.tryTell(first.physicalOffset, send.arrivedAtMs, clock.monotonicMs())) {
       settle(send, result);
       return;
     }

@@ -1,16 +1,14 @@
 /**
  * Tells a retry from a message that an application sends again on purpose (docs/messages.md#repeated-sends). Classic
  * clients keep the id in the message object, so the leader takes both for repetitions. A send is a retry on proof that no OK
- * was written for the first; with `classic-repeats: drop` also if that OK can have been lost.
+ * was written for the first.
  *
  * The leader stores a repeat in its place if it can tell (group/messaging/produce/repeat-check.ts). Any other duplicate that is no retry is
  * sent once more, under a sender that is used for nothing else, or fails if later sends have overtaken it.
  */
 
-import type { Clock } from '../../../io/clock.ts';
+import type { PhysicalOffset } from '../../../base/units.ts';
 import { brokerError } from '../../../protocol/failures/errors.ts';
-import { LEVEL_OF } from '../../../protocol/level-of.ts';
-import { REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import {
   ask,
   BrokerError,
@@ -21,53 +19,13 @@ import {
 import { NEVER } from '../../common/call-scope.ts';
 import { nameOfFirstSend, nameOfSend, tellerOf, toldKeyOf } from '../../common/first-sends.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../common/limits/produce.ts';
-import {
-  NO_LISTENER,
-  questionAbout,
-  type ReceiptUse,
-  type Recipient,
-  type SendTimes,
-} from '../sessions/sent-receipts.ts';
 import type { Sight } from './clients/last-sends.ts';
-import type { Environment, Peer } from './environment.ts';
+import { NO_LISTENER, type Recipient } from './clients/producer-connection.ts';
+import type { Environment } from './environment.ts';
 
-export class ProducerConnection implements Recipient {
-  state: Recipient['state'] = 'open';
-  readonly #clock: Clock;
-  readonly #request: Peer['request'];
-  #isLeaving = false;
-
-  constructor(clock: Clock, request: Peer['request']) {
-    this.#clock = clock;
-    this.#request = request;
-  }
-
-  /** A Java client unregisters before it shuts down, and also when it only stops one of its producers or consumers. */
-  onUnregister(): void {
-    this.#isLeaving = true;
-  }
-
-  onSend(): void {
-    this.#isLeaving = false;
-  }
-
-  onClose(): void {
-    this.state = this.#isLeaving ? 'content' : 'cut';
-  }
-
-  /** The Java, Go and C++ clients all answer this request, with an error for a group that they do not have. */
-  async responds(): Promise<boolean> {
-    const patience = new AbortController();
-    const timer = this.#clock.setTimer(LIMITS.probeMs, () => patience.abort());
-    const fields = { consumerGroup: '-', clientId: '-', jstackEnable: 'false' };
-    const code = REQUEST_CODE.getConsumerRunningInfo;
-    const response = await this.#request(code, fields, new Uint8Array(0), patience.signal);
-    timer.cancel();
-    return response !== null || this.state === 'content';
-  }
-}
-
-export interface ClassicSend extends SendTimes {
+export interface ClassicSend {
+  /** Monotonic time by which the send had reached this node. */
+  readonly arrivedAtMs: number;
   readonly request: SendRequest;
   readonly recipient: Recipient;
   readonly context: CallContext;
@@ -77,14 +35,9 @@ export interface ClassicSend extends SendTimes {
   readonly isOvertaken: () => boolean;
 }
 
-function knowsRepeats({ gateway }: Environment): boolean {
-  return (gateway.local.featureLevel?.() ?? 0) >= LEVEL_OF.classicRepeats;
-}
-
 /** The suffix of a send's client id. A twin appears to come from another node, and a repeat from a producer of its own. */
 export function suffixOf(sight: Sight, environment: Environment): string {
   const own = sight === 'repeat' ? ` ${environment.bootId} ${environment.nextRepeatNumber()}` : '';
-  if (!knowsRepeats(environment)) return own;
   return sight === 'other' ? environment.nodeMark : `${own}${environment.nodeMark}2`;
 }
 
@@ -108,23 +61,21 @@ export function receiptsToTell(
   const { brokerName, clock, told } = environment;
   const [first] = receipts;
   if (first === undefined || receipts.some(({ isOfKey }) => isOfKey)) return receipts;
-  if (send.recipient.state === 'cut')
-    throw new BrokerError('timeout', 'The connection has closed.');
+  if (send.recipient.isCut) throw new BrokerError('timeout', 'The connection has closed.');
   const isTold =
     !receipts.some(({ duplicate }) => duplicate) &&
-    told.tryTell(toldKeyOf(first, brokerName), send, send.recipient, clock.monotonicMs());
+    told.tryTell(toldKeyOf(first, brokerName), send.arrivedAtMs, clock.monotonicMs());
   return isTold ? receipts : settle(send, receipts, environment);
 }
 
 /** Whether the broker group that took the first send releases the receipt to this group. Silence counts as no. */
 async function isReleased(
-  first: SendReceipt,
-  use: ReceiptUse,
+  physicalOffset: PhysicalOffset,
+  firstSend: string,
   claimedFrom: string,
-  { brokerName, clock, nodeGateway }: Environment,
+  { clock, nodeGateway }: Environment,
 ): Promise<boolean> {
-  const physicalOffset = toldKeyOf(first, brokerName, claimedFrom);
-  const claim = { ...questionAbout({ ...use, physicalOffset }, clock), claimedFrom };
+  const claim = { kind: 'receiptHeard', physicalOffset, firstSend, claimedFrom } as const;
   const context = { deadlineAtMonotonicMs: clock.monotonicMs() + LIMITS.claimMs, signal: NEVER };
   try {
     return !(await ask(nodeGateway, claim, context)).isHeard;
@@ -134,34 +85,22 @@ async function isReleased(
   }
 }
 
-/** Whether the send may be answered with this receipt. @throws BrokerError */
+/** Whether the send may be answered with this receipt. */
 async function mayHave(
   first: SendReceipt,
-  { recipient, bornTimestampMs, arrivedAtMs }: ClassicSend,
+  { recipient }: ClassicSend,
   environment: Environment,
 ): Promise<boolean> {
   const { brokerName, told } = environment;
-  const { firstBornTimestampMs, needsProof } = first;
-  const use = { physicalOffset: toldKeyOf(first, brokerName), bornTimestampMs, arrivedAtMs };
   // The copy is from this connection and millisecond, as when the gateway has asked a second leader.
-  if (firstBornTimestampMs === undefined) return told.claim(use, recipient, true);
+  if (first.firstBornTimestampMs === undefined)
+    return told.claimOwnCopy(toldKeyOf(first, brokerName));
   const entryGroup = tellerOf(first, brokerName);
   if (recipient === NO_LISTENER || entryGroup === null) return false;
-  const isHere = entryGroup === brokerName;
-  if (needsProof === true) {
-    const proof = { ...use, firstSend: nameOfFirstSend(first) };
-    return isHere ? told.prove(proof) : isReleased(first, proof, entryGroup, environment);
-  }
-  const gapMs = bornTimestampMs - firstBornTimestampMs;
-  // This attempt was held up in a stalled node. If its client still waits, an error is safe.
-  if (gapMs <= -LIMITS.patienceMs) {
-    throw new BrokerError(
-      'timeout',
-      'A later attempt to send this message has overtaken this one.',
-    );
-  }
-  const asksEntry = async () => isHere || isReleased(first, use, entryGroup, environment);
-  return gapMs <= LIMITS.retryMs && told.claim(use, recipient, false, asksEntry);
+  const [key, firstSend] = [toldKeyOf(first, brokerName, entryGroup), nameOfFirstSend(first)];
+  return entryGroup === brokerName
+    ? told.prove(key, firstSend)
+    : isReleased(key, firstSend, entryGroup, environment);
 }
 
 async function settle(
@@ -202,8 +141,7 @@ async function storeAnew(
     );
   }
   // Nobody would repeat a one-way send.
-  if (knowsRepeats(environment) && recipient !== NO_LISTENER && isOvertaken())
-    throw brokerError('repeatOvertaken');
+  if (recipient !== NO_LISTENER && isOvertaken()) throw brokerError('repeatOvertaken');
   const clientId = own + suffixOf('repeat', environment);
   const messages = positions.map((at) => request.messages[at]!); // one for each receipt
   return (await ask(gateway, { ...request, clientId, messages }, context)).receipts;

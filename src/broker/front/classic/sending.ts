@@ -20,8 +20,8 @@ import {
 } from '../../common/broker-api.ts';
 import { MESSAGE_LIMITS } from '../../common/limits/messages.ts';
 import { hashOf, senderOf } from '../../common/message-identity.ts';
-import { NO_LISTENER } from '../sessions/sent-receipts.ts';
 import { type Answer, OK } from './answer.ts';
+import { NO_LISTENER } from './clients/producer-connection.ts';
 import { type Environment, type Handler, outlivingPeer, type Peer, within } from './environment.ts';
 import { incomingMessage, type Origin } from './incoming-message.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
@@ -75,7 +75,6 @@ export function answerToSend(
     clientId: own,
     isOvertaken: () => latestSends.turn !== turn,
     recipient: frame.isOneway ? NO_LISTENER : peer.recipient,
-    bornTimestampMs: messages[0]?.bornTimestampMs ?? 0,
     arrivedAtMs: known?.arrivedAtMs ?? environment.clock.monotonicMs(),
   };
   // `await` would keep every local variable alive, and the collector copies whatever is in flight.

@@ -5,6 +5,7 @@ import { SMALL_FILE_SIZE_BYTES_MAX } from '../../../base/text-file.ts';
 import { NoNodesKnown } from '../../../client/node-directory.ts';
 import type { LineProblem } from '../../../config/yaml-file.ts';
 import { NO_ARCHIVE } from '../../../protocol/archive-url.ts';
+import { OBSOLETE_SETTING } from '../../../protocol/cluster-settings.ts';
 import { addAllowOption, type ChangeFlags, WAIT_COPY_MS } from '../../change/change-options.ts';
 import { CliError, LOST_HINT, usageError } from '../../invocation/cli-error.ts';
 import { CLI_EXIT } from '../../invocation/exit-codes.ts';
@@ -93,6 +94,8 @@ async function apply(
   // A pipe can be read only once.
   const text = readClusterText(invocation, path);
   const first = clusterFileOf(path, text);
+  if (first.obsoleteLine !== undefined)
+    invocation.note(`warning: ${path}:${first.obsoleteLine}: ${OBSOLETE_SETTING.warning}`);
   const access = new ClusterAccess(invocation, options, first, runCli);
   const directory = access.directoryFor(path, options.clusterDir);
   if (new Folders(directory, first, invocation.environment).founding.isNew)

@@ -45,6 +45,8 @@ export interface ClusterFile {
     readonly value: string;
     readonly line?: number;
   }[];
+  /** Where the file has the setting that no longer has an effect. */
+  readonly obsoleteLine?: number;
   /** By topic name; omitted topics and settings stay as they are. */
   readonly topics: ReadonlyMap<string, AllTopicSettings>;
 }

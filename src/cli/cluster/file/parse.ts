@@ -10,6 +10,7 @@ import {
 } from '../../../config/yaml-schema.ts';
 import { BROKER_GROUP_COUNT_MAX } from '../../../protocol/broker-group-count.ts';
 import { BROKERS_PER_MACHINE_MAX, portsOfSlot, slotOf } from '../../../protocol/broker-ports.ts';
+import { OBSOLETE_SETTING } from '../../../protocol/cluster-settings.ts';
 import { NAME_SERVER_COUNT_MAX } from '../../../protocol/name-server-list.ts';
 import { type Location, locationOf, type PolicyChange } from '../../../protocol/requests/sites.ts';
 import { mapTopicSettings } from '../../../protocol/topic-settings.ts';
@@ -77,6 +78,9 @@ function fileOf(reading: Reading): ClusterFile {
     groups: allGroupsOf(reading),
     nameServers: nameServersOf(reading),
     settings: settings.sort((a, b) => a.line - b.line),
+    ...(written.settings?.[OBSOLETE_SETTING.key] && {
+      obsoleteLine: lineOf(['settings', OBSOLETE_SETTING.key]),
+    }),
     topics: topicsOf(reading),
     archiver: archiverOf(reading),
     ...(generation && { keyGeneration: { value: generation, line: lineOf(['key-generation']) } }),

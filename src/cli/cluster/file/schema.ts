@@ -6,6 +6,7 @@ import { settingValueOf } from '../../../config/cluster-settings.ts';
 import { entriesOf, fieldsOf, listOf, optional, scalar } from '../../../config/yaml-schema.ts';
 import {
   declarationOf,
+  OBSOLETE_SETTING,
   SETTING_KEYS,
   type SettingKey,
   valueProblem,
@@ -106,7 +107,10 @@ export const CLUSTER_SCHEMA = fieldsOf({
   'broker-groups': entriesOf('broker-a: { count: 4, voters: ... }', group),
   sites,
   settings: fieldsOf(
-    Object.fromEntries(FILE_SETTING_KEYS.map((key) => [key, setting(key).optional()])),
+    Object.fromEntries<z.ZodType<string | undefined>>([
+      ...FILE_SETTING_KEYS.map((key) => [key, setting(key).optional()] as const),
+      [OBSOLETE_SETTING.key, optional(matching('store or drop', /^(store|drop)$/))],
+    ]),
     { example: 'retention-hours: 168', kind: 'a setting of the cluster' },
   ),
   topics: entriesOf('payments: { once: 7d }', topic),

@@ -5,6 +5,7 @@ import { nearestWord } from '../../../config/nearest-word.ts';
 import {
   declarationOf,
   isSettingKey,
+  OBSOLETE_SETTING,
   SETTING_KEYS,
   type SettingKey,
   valueProblem,
@@ -102,6 +103,10 @@ async function set(invocation: Invocation, [word, text, extra]: readonly Word[],
     throw usageError('Give `set KEY VALUE`');
   const { client, environment, hasTimeout, output, print, signal } = invocation;
   const { topic } = options;
+  if (word === OBSOLETE_SETTING.key) {
+    invocation.note(`warning: ${OBSOLETE_SETTING.warning}`);
+    return CLI_EXIT.ok;
+  }
   const key = keyOf(word, topic);
   const value = textOfValue(key, text, topic);
   const request = {

@@ -307,14 +307,12 @@ test('a message that its producer sends again, before or afterwards, is stored o
   equal((await reconcile(survivor, [diskOf(main)])).states[0], 'before resentBefore');
 });
 
-test('another try of a classic message never stands for a lost one, even with classic-repeats drop', async () => {
+test('another try of a classic message never stands for a lost one', async () => {
   const main = await openMainSite();
   const keptCount = keptCountOf(main);
   const classic = { messageId: 'again', isTraced: true };
   await sendAs(main, { ...classic, bornTimestampMs: 1 });
   const survivor = await failOver(main, keptCount);
-  const setting = { key: 'classic-repeats', value: 'drop', topic: TOPIC, isDryRun: false };
-  await survivor.serve({ kind: 'settingPut', ...setting }, 'settingPut');
   await sendAs(survivor, { ...classic, bornTimestampMs: 2 });
   deepEqual((await reconcile(survivor, [diskOf(main)], '--resend')).states, ['again resent']);
   deepEqual(await idsAt(survivor), ['again', 'again']);

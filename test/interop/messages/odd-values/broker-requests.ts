@@ -40,7 +40,7 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
     incarnation: 0,
     rows: [{ topicNumber: 1, queueId: 0, group: 'billing', next: 1, note: 'n' }],
   },
-  settingPut: { key: 'classic-repeats', value: 'store' },
+  settingPut: { key: 'once-ignored-properties', value: 'none' },
   movePlan: MOVE,
   moveBegin: MOVE,
   moveProgress: MOVE,

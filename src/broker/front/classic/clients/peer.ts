@@ -2,10 +2,10 @@
 import type { CertificateIdentity } from '../../../../io/certificate-identity.ts';
 import type { Frame } from '../../../../protocol/remoting/frame.ts';
 import type { Principal } from '../../access/access-gate.ts';
-import type { Recipient } from '../../sessions/sent-receipts.ts';
 import type { ConnectionSeat } from './connection-seat.ts';
 import type { Heartbeat } from './heartbeat-body.ts';
 import type { LastSends } from './last-sends.ts';
+import type { Recipient } from './producer-connection.ts';
 
 export interface Peer {
   /** `ip:port`. */

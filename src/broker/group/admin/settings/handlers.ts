@@ -16,7 +16,6 @@ import type {
   SettingPlan,
   SettingPutRequest,
 } from '../../../../protocol/requests/settings.ts';
-import { isTopicSettingName, ONCE_SINCE_SETTING } from '../../../../protocol/topic-settings.ts';
 import { OF_CLUSTER, settingRows } from '../../../../store/state/features/settings/settings.ts';
 import { detailsOf } from '../../../../store/state/tables/admin/formats.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
@@ -104,7 +103,7 @@ function list({ groupId: brokerGroup, settings, state }: GroupContext): SettingD
   });
   const ofTopics = [...state.rows(settingRows).rows()].flatMap(({ topicNumber, key, value }) => {
     const topic = state.tables.topics.byNumber(topicNumber)?.config.topic;
-    return topic === undefined || isTopicSettingName(key) || key === ONCE_SINCE_SETTING
+    return topic === undefined || !isSettingKey(key)
       ? []
       : [{ key, value, brokerGroup, isRecorded: true, topic }];
   });

@@ -341,9 +341,8 @@ export class SendMessage {
     }
   }
 
-  /** The node of a classic producer decides whether a duplicate is a retry. The leader tells it the rule in force. */
-  #askForProof({ topic, attempts }: PendingSend): void {
-    if (this.#options.settings.get('classic-repeats', topic) === 'drop') return;
+  /** Without this mark, a node of 0.6.0 takes a classic send in doubt for a retry, and drops it. */
+  #askForProof({ attempts }: PendingSend): void {
     for (const attempt of attempts) {
       if (attempt.isClassic) attempt.first &&= { ...attempt.first, needsProof: true };
     }
