@@ -11,6 +11,7 @@ import { askEvery } from '../../../src/client/every-group.ts';
 import type { MqClient } from '../../../src/client/mq-client.ts';
 import { NoNodesKnown } from '../../../src/client/node-directory.ts';
 import { withIds } from '../../../src/client/with-ids.ts';
+import { compressionOf } from '../../../src/protocol/compression/compressed-body.ts';
 import { routeOf } from '../../../src/protocol/requests/broker-requests.ts';
 import { isUnconfirmed } from '../../../src/protocol/requests/follower-reads.ts';
 import type { Letter, Send } from '../model/facts.ts';
@@ -229,7 +230,8 @@ export class Operator {
     for (let from = QueueOffset(0); ; ) {
       const page = await this.ask({ kind: 'deadLetterList', ...asked, from }, brokerGroup);
       for (const letter of page?.letters ?? []) {
-        const token = tokenOf(letter.body, letter.bodyEncoding === 'gzip' ? 'gzip' : 'none');
+        const isCompressed = letter.bodyEncoding === 'gzip';
+        const token = tokenOf(letter.body, (isCompressed && compressionOf(letter.body)) || 'none');
         // Lite topics are stored beside the topic that clients name.
         const topic = letter.topic.replace('%LITE%', '');
         const send = ledger.find({ topic, token, bornMs: letter.bornTimestampMs });

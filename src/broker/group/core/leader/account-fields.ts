@@ -1,3 +1,4 @@
+/** The time and the cause that a command carries for the account. */
 import { ACCOUNT_LIMITS, type LossCause } from '../../../../protocol/requests/account.ts';
 import type { LeaderTime } from './leader-time.ts';
 
