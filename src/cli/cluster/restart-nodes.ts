@@ -311,9 +311,10 @@ export class RollingRestart {
     const foreign = drained.find((each) =>
       machine === null ? !this.#isContinued : !own.includes(each),
     );
+    // Always asked, because this also refuses a group that is too old for a rolling upgrade (older-cluster.ts).
+    const failed = await group.failedChecks(ROLLING_RESTART);
     // A drained node may be down, and is restarted first. Each restart checks the other nodes again.
     if (drained.length > 0 && foreign === undefined) return;
-    const failed = await group.failedChecks(ROLLING_RESTART);
     if (failed.length > 0) throw group.refusal(this.#verb, failed);
     if (foreign === undefined) return;
     const undrain =

@@ -20,6 +20,7 @@ import {
   type TlsChoice,
 } from '../../cli/invocation/environment.ts';
 import { CLI_EXIT } from '../../cli/invocation/exit-codes.ts';
+import { OlderClusterGuard } from '../../cli/invocation/older-cluster.ts';
 import { runCli } from '../../cli/main.ts';
 import { AdminClient, createAdminCallClient } from '../../client/admin-client.ts';
 import { createBackupNode } from '../../client/backup-client.ts';
@@ -168,9 +169,18 @@ function connectWithTls({ caPath, certificatePath }: TlsChoice): void {
   }
 }
 
+const guard = new OlderClusterGuard(createAdminCallClient);
+
+function openClient(target: Target, timeoutMs: number, actor: string): MqClient {
+  const connect = (address: string) =>
+    guard.around(address, actingAs(actor, createBrokerCallClient(address)));
+  return new MqClient({ directory: directoryOf(target, timeoutMs), connect, clock, timeoutMs });
+}
+
 function openAdmin(target: Target, timeoutMs: number, group: string | null): AdminClient {
   const directory = directoryOf(target, timeoutMs);
-  return new AdminClient({ directory, connect: createAdminCallClient, clock, timeoutMs, group });
+  const connect = (address: string) => guard.around(address, createAdminCallClient(address));
+  return new AdminClient({ directory, connect, clock, timeoutMs, group });
 }
 
 /** A container may run under a uid that has no name. */
@@ -289,11 +299,7 @@ function environmentOf(
     interrupted: first.signal,
     ...connections(),
     newId,
-    openClient: (target, timeoutMs) => {
-      const directory = directoryOf(target, timeoutMs);
-      const connect = (address: string) => actingAs(actor, createBrokerCallClient(address));
-      return new MqClient({ directory, connect, clock, timeoutMs });
-    },
+    openClient: (target, timeoutMs) => openClient(target, timeoutMs, actor),
     openAdmin: (target, timeoutMs, group) => openAdmin(target, timeoutMs, group),
     askKeys,
     openBackupNode: (address, name) => createBackupNode(address, name, clock),
