@@ -1,15 +1,11 @@
-/** What an operator does during an upgrade, by the command line: drains nodes and raises the feature level. */
+/** What an operator does during an upgrade, by the command line. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { join } from 'node:path';
-import { CLI_EXIT } from '../../src/cli/invocation/exit-codes.ts';
 import { FIRST_RELEASE, type Release } from '../compat/releases.ts';
 import { type CommandEnd, CommandProcess, jsonLines } from '../interop/helpers/dev-process.ts';
 import type { Owner } from '../interop/helpers/owner.ts';
 import { type TestCluster, waitFor } from '../interop/helpers/test-cluster.ts';
 import { THIS_BUILD } from './released-program.ts';
-
-/** `drain` may take a minute. */
-const COMMAND_TIMEOUT_MS = 90_000;
 
 interface FeaturesLine {
   readonly level: number;
@@ -33,10 +29,9 @@ export class FeatureOperator {
   /** For a command that may fail. */
   attempt(...words: readonly string[]): Promise<CommandEnd> {
     const endpoints = this.#cluster.nodes.map(({ raft }) => raft).join(',');
-    const timeout = words[0] === 'drain' ? '80s' : '30s';
-    const asked = [...words, '--endpoints', endpoints, '--timeout', timeout, '-o', 'json'];
+    const asked = [...words, '--endpoints', endpoints, '--timeout', '30s', '-o', 'json'];
     const launcher = [process.execPath, this.#program] as const;
-    return new CommandProcess(this.#owner, this.#cwd, asked, launcher).end(COMMAND_TIMEOUT_MS);
+    return new CommandProcess(this.#owner, this.#cwd, asked, launcher).end();
   }
 
   async run(...words: readonly string[]): Promise<CommandEnd> {
@@ -49,14 +44,7 @@ export class FeatureOperator {
     return jsonLines<Line>((await this.run(...words)).stdout);
   }
 
-  /** The command may find its plan changed while the node hands over leadership. It is then run once more. */
-  async drain(nodeId: string): Promise<void> {
-    const { code, stderr } = await this.attempt('drain', nodeId);
-    if (code === CLI_EXIT.conflict) await this.run('drain', nodeId);
-    else equal(code, 0, stderr);
-  }
-
-  /** A new group raises its level in its first moments, but only as long as it has no message. */
+  /** A new group of a release raises its level in its first moments, but only as long as it has no message. */
   async awaitLevelOf({ level }: Release): Promise<void> {
     if (level === FIRST_RELEASE.level) return;
     await waitFor(`feature level ${level}`, async () => {

@@ -24,6 +24,10 @@ export const RESTORED_RAFT = at(3);
 /** Each broker group has one node. */
 const FIRST_PORT_OF = { 'broker-a': 10, 'broker-b': 20 } as const;
 export const GRPC_OF_A = at(FIRST_PORT_OF['broker-a']);
+export const RAFT_OF_A = at(FIRST_PORT_OF['broker-a'] + 1);
+export const HTTP_OF_A = at(FIRST_PORT_OF['broker-a'] + 2);
+/** A broker also takes the port two below. */
+export const REMOTING_PORT_OF_A = FIRST_PORT + FIRST_PORT_OF['broker-a'] + 5;
 /** Another run of the same test has the ports for less than this. */
 const CLAIM_TIMEOUT_MS = 120_000;
 
@@ -35,14 +39,16 @@ const PAUSE_MS = 60_000;
 /** These say when and where an answer was read. */
 const CIRCUMSTANCES = ['readAt', 'logIndex', 'url'];
 
-type BrokerGroup = keyof typeof FIRST_PORT_OF;
+export type BrokerGroup = keyof typeof FIRST_PORT_OF;
 /** Split at white space, unless it is a list. */
 type CommandLine = string | readonly string[];
 
+/** What the release printed, by command line. */
+export type Answers = Readonly<Record<string, readonly object[]>>;
+
 export interface ClusterFixture {
   readonly files: Files;
-  /** What the release printed, by command line. */
-  readonly answers: Readonly<Record<string, readonly object[]>>;
+  readonly answers: Answers;
   readonly stoppedAtMs: number;
 }
 
@@ -51,6 +57,11 @@ export class FrozenCluster {
   readonly home: string;
   /** For the processes that start from now on. */
   binFolder: string;
+  /** More flags of the processes that start from now on. */
+  flagsOf = (program: BrokerGroup | 'namesrv' | 'mq-raft'): string =>
+    program.startsWith('broker') ? '--remoting off' : '';
+  /** A restore gives other ids. */
+  ids = { cluster: 'golden', nodeNumber: 1 };
   readonly #owner: Owner;
   readonly #servers = new Map<string, CommandProcess>();
   #shiftMs = 0;
@@ -77,38 +88,41 @@ export class FrozenCluster {
   }
 
   async start(...groups: readonly BrokerGroup[]): Promise<void> {
-    await this.#serve('namesrv', this.#spawn('namesrv.js', `--listen ${NAME_SERVER}`));
+    await this.#serve(
+      'namesrv',
+      this.#spawn('namesrv.js', `--listen ${NAME_SERVER} ${this.flagsOf('namesrv')}`),
+    );
     for (const group of groups) {
       await this.#serve(group, this.beginBroker(group));
-      await this.until('status', new RegExp(`"group":"${group}","leader":"${group.at(-1)}1"`));
+      await this.until('status', new RegExp(`"group":"${group}","leader":"`));
     }
   }
 
-  beginBroker(group: BrokerGroup): CommandProcess {
+  /** @param preload runs first, with `module` imported */
+  beginBroker(group: BrokerGroup, preload = ''): CommandProcess {
     const [grpc, raft, http] = [0, 1, 2].map((port) => at(FIRST_PORT_OF[group] + port));
-    const nodeId = `${group.at(-1)}1`;
-    const line = `--cluster-id golden --group-id ${group} --node-id ${nodeId} --dir ${nodeId}
-      --members ${nodeId}=${raft} --grpc ${grpc} --raft ${raft} --http ${http} --remoting off
+    const nodeId = `${group.at(-1)}${this.ids.nodeNumber}`;
+    const line = `--cluster-id ${this.ids.cluster} --group-id ${group} --node-id ${nodeId} --dir ${nodeId}
+      --members ${nodeId}=${raft} --grpc ${grpc} --raft ${raft} --http ${http} ${this.flagsOf(group)}
       --namesrv ${NAME_SERVER} --segment-size-bytes 65536 --stop-grace-seconds 0`;
-    return this.#spawn('broker.js', line);
+    return this.#spawn('broker.js', line, preload);
   }
 
-  async answersTo(questions: readonly string[]): Promise<ClusterFixture['answers']> {
+  async answersTo(questions: readonly string[]): Promise<Answers> {
     const answers: Record<string, readonly object[]> = {};
     for (const question of questions) answers[question] = await this.lines(question);
     return answers;
   }
 
-  async freeze(answers: ClusterFixture['answers']): Promise<ClusterFixture> {
+  async freeze(answers: Answers): Promise<ClusterFixture> {
     await this.stop();
     return { files: filesIn(this.home), answers, stoppedAtMs: this.nowMs };
   }
 
-  /** Starts broker-a a minute after it was frozen. */
-  async thaw({ files, stoppedAtMs }: ClusterFixture): Promise<void> {
+  /** The processes that start next find it a minute after it was frozen. */
+  thaw({ files, stoppedAtMs }: ClusterFixture): void {
     unpack(files, this.home);
     this.nowMs = stoppedAtMs + PAUSE_MS;
-    await this.start('broker-a');
   }
 
   async saysTheSame(question: string, answer: readonly object[]): Promise<void> {
@@ -128,7 +142,7 @@ export class FrozenCluster {
 
   /** Begins a command of `mq-raft`. */
   begin(line: CommandLine): CommandProcess {
-    return this.#spawn('mq-raft.js', line);
+    return this.#spawn('mq-raft.js', [...wordsOf(line), ...wordsOf(this.flagsOf('mq-raft'))]);
   }
 
   async run(line: CommandLine, exitCode = 0): Promise<string> {
@@ -169,8 +183,8 @@ export class FrozenCluster {
     await server.written('stdout', /\n/);
   }
 
-  #spawn(program: string, line: CommandLine): CommandProcess {
-    const prelude = `data:text/javascript,${encodeURIComponent(preludeOf(this.#shiftMs))}`;
+  #spawn(program: string, line: CommandLine, preload = ''): CommandProcess {
+    const prelude = `data:text/javascript,${encodeURIComponent(preludeOf(this.#shiftMs) + preload)}`;
     const launcher = [
       process.execPath,
       '--import',
@@ -179,9 +193,12 @@ export class FrozenCluster {
     ] as const;
     const variables =
       program === 'mq-raft.js' ? { MQ_RAFT_NAMESRV: NAME_SERVER, HOME: this.home } : {};
-    const words = typeof line === 'string' ? line.split(/\s+/) : line;
-    return new CommandProcess(this.#owner, this.home, words, launcher, variables);
+    return new CommandProcess(this.#owner, this.home, wordsOf(line), launcher, variables);
   }
+}
+
+function wordsOf(line: CommandLine): readonly string[] {
+  return typeof line === 'string' ? (line.match(/\S+/g) ?? []) : line;
 }
 
 interface Line {

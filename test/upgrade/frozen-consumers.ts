@@ -1,4 +1,4 @@
-/** The gRPC consumers of the frozen cluster of level 5. The same ones meet the release, and later this build. */
+/** The gRPC consumers of frozen clusters. The same ones meet the release, and later this build. */
 import { equal } from 'node:assert/strict';
 import type { WireMessage } from '../../src/protocol/grpc-v2/types.ts';
 import type { Answer, RawClient } from '../grpc/raw-client.ts';

@@ -9,7 +9,7 @@ import { suite, test } from 'node:test';
 import { Producer } from 'rocketmq-client-nodejs';
 import definitions from 'rocketmq-client-nodejs/proto/apache/rocketmq/v2/definition_pb.js';
 import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
-import { RELEASES, type Release } from '../compat/releases.ts';
+import { LAST_RELEASE, RELEASES, type Release } from '../compat/releases.ts';
 import { CLUSTER_KEY, OPERATOR_HEADERS } from '../interop/helpers/access-scene.ts';
 import { aWorkingDirectory } from '../interop/helpers/dev-process.ts';
 import {
@@ -71,7 +71,7 @@ for (const release of RELEASES.filter(({ level }) => level >= 2)) {
         }
         binFolder = THIS_BUILD;
         await restart(scene.cluster);
-        await scene.after.raise(release.level, FEATURE_LEVEL_MAX);
+        await scene.after.raise(LAST_RELEASE.level, FEATURE_LEVEL_MAX);
         for (const [name, check] of checks) {
           await t.test(name, check);
           await closeClients(owner);

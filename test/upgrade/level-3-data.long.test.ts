@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
 import { knownPart } from '../compat/fixtures.ts';
-import { RELEASES } from '../compat/releases.ts';
+import { LAST_RELEASE, RELEASES } from '../compat/releases.ts';
 import { jsonLines } from '../interop/helpers/dev-process.ts';
 import { LONG_BODY_TIMEOUT_MS, owning } from '../interop/helpers/owner.ts';
 import { waitFor } from '../interop/helpers/test-cluster.ts';
@@ -70,10 +70,12 @@ for (const release of RELEASES.filter(({ level }) => level >= 3)) {
         await run('send payments unmoved --message-group alice');
         await run('topic move payments --to broker-b');
         await run('send payments moved --message-group alice');
-        await upgrade();
-
-        cluster.launcher = launcher;
-        await cluster.restart();
+        // Only the last release can go on after this build.
+        if (release === LAST_RELEASE) {
+          await upgrade();
+          cluster.launcher = launcher;
+          await cluster.restart();
+        }
         const lost = cluster.nodesIn('main');
         await cluster.kill(lost);
         await waitFor('the standbys to notice', async () => {
@@ -84,8 +86,7 @@ for (const release of RELEASES.filter(({ level }) => level >= 3)) {
         await run('send payments failed-over --message-group alice');
         await upgrade();
 
-        if (release.level < FEATURE_LEVEL_MAX)
-          await run(`cluster features --finalize ${FEATURE_LEVEL_MAX} --yes`);
+        await run(`cluster features --finalize ${FEATURE_LEVEL_MAX} --yes`);
         await run('topic move payments --to broker-a');
         await run('send payments upgraded --message-group alice');
         deepEqual(await bodiesOf('consume payments --group billing --max 4'), [

@@ -1,14 +1,13 @@
-/** A group of this build and 0.3.0 enforces access control, whichever of the two leads. */
+/** A group of this build and the last release enforces access control, whichever of the two leads. */
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { RELEASES } from '../compat/releases.ts';
+import { LAST_RELEASE } from '../compat/releases.ts';
 import { AccessScene, APP, REFUSED } from '../interop/helpers/access-scene.ts';
 import { jsonLines } from '../interop/helpers/dev-process.ts';
 import { owning } from '../interop/helpers/owner.ts';
 import { waitFor } from '../interop/helpers/test-cluster.ts';
 import { releasedProgram, THIS_BUILD, whyNoReleasedProgram } from './released-program.ts';
 
-const release = RELEASES.find(({ version }) => version === '0.3.0')!;
 const ADMIN = { user: 'admin', secret: 'secret of the super user' };
 const [OLD, NEW] = ['n1', 'n2'];
 const PORTS = ['grpc', 'remoting'] as const;
@@ -17,11 +16,11 @@ interface StatusLine {
   readonly groups: readonly { readonly nodes: readonly { readonly state: string }[] }[];
 }
 
-const options = { skip: whyNoReleasedProgram(release), timeout: 240_000 };
+const options = { skip: whyNoReleasedProgram(LAST_RELEASE), timeout: 240_000 };
 
 test('users are served and revoked under a leader of either version', options, async () => {
   await owning(async (owner) => {
-    const { binFolder } = releasedProgram(release);
+    const { binFolder } = releasedProgram(LAST_RELEASE);
     const binFolderOf = (name: string) => (name === OLD ? binFolder : THIS_BUILD);
     const scene = await AccessScene.start(3, ['*'], () => [], { binFolderOf });
     owner.after(() => scene.close());
@@ -54,7 +53,6 @@ test('users are served and revoked under a leader of either version', options, a
       }
       ok(await scene.sends(APP, 'orders'));
       await run('consume', 'orders', '--group', 'billing', '--max', '7');
-      // An older node knows no ids, and these act by the name.
       await run('topic', 'create', 'scratch');
       await run('group', 'create', 'scratch');
       await run('group', 'reset-offset', 'scratch', '--topic', 'scratch', '--to', 'latest');

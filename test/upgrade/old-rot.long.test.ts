@@ -8,7 +8,7 @@ import { MIB } from '../../src/base/sizes.ts';
 import { PhysicalOffset } from '../../src/base/units.ts';
 import { RECENT_SIZE_BYTES } from '../../src/raft/limits.ts';
 import { LogPaths } from '../../src/store/log/segments/log-paths.ts';
-import { RELEASES } from '../compat/releases.ts';
+import { LAST_RELEASE } from '../compat/releases.ts';
 import { aWorkingDirectory, mqRaft } from '../interop/helpers/dev-process.ts';
 import {
   allReceived,
@@ -23,7 +23,6 @@ import { TestCluster } from '../interop/helpers/test-cluster.ts';
 import { flip } from '../jepsen-like/nemesis/log-files.ts';
 import { releasedProgram, THIS_BUILD, whyNoReleasedProgram } from './released-program.ts';
 
-const RELEASE = RELEASES.at(-1)!;
 const TOPIC = 'old-rot';
 const BODY_SIZE_BYTES = 100_000;
 /** The scrubber starts, and does not get as far as the damage. */
@@ -72,9 +71,9 @@ async function tellsItsNextStart(cluster: TestCluster): Promise<void> {
   assertSameSegment(cluster);
 }
 
-suite('rot in old entries', { timeout: 290_000, skip: whyNoReleasedProgram(RELEASE) }, () => {
+suite('rot in old entries', { timeout: 290_000, skip: whyNoReleasedProgram(LAST_RELEASE) }, () => {
   test('it is repaired from the release, while running or after exit 76, and the node can be rolled back', async () => {
-    const { binFolder } = releasedProgram(RELEASE);
+    const { binFolder } = releasedProgram(LAST_RELEASE);
     await owning(async (owner) => {
       let ownFolder = THIS_BUILD;
       const cluster = await TestCluster.start({

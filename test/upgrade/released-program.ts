@@ -14,7 +14,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { FIRST_RELEASE, RELEASES, type Release } from '../compat/releases.ts';
+import { LAST_RELEASE, RELEASES, type Release } from '../compat/releases.ts';
 
 /** A build downloads its dependencies, and may share its cores with other tests. */
 const BUILD_TIMEOUT_MS = 900_000;
@@ -30,7 +30,7 @@ export interface ReleasedProgram {
 }
 
 /** @returns why a test has to be skipped, or false: a clone without history has no released commit */
-export function whyNoReleasedProgram({ commit }: Release = FIRST_RELEASE): string | false {
+export function whyNoReleasedProgram({ commit }: Release = LAST_RELEASE): string | false {
   try {
     execFileSync('git', ['cat-file', '-e', `${commit}^{commit}`], {
       cwd: root,
@@ -43,7 +43,7 @@ export function whyNoReleasedProgram({ commit }: Release = FIRST_RELEASE): strin
   }
 }
 
-export function releasedProgram({ commit }: Release = FIRST_RELEASE): ReleasedProgram {
+export function releasedProgram({ commit }: Release = LAST_RELEASE): ReleasedProgram {
   const checkout = join(cache, commit);
   if (!existsSync(checkout)) build(commit, checkout);
   return { binFolder: join(checkout, 'dist', 'src', 'bin') };

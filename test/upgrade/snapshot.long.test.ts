@@ -1,7 +1,7 @@
 /** A node that is behind during an upgrade gets its snapshot from peers that run the other version. */
 import { deepEqual } from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { RELEASES } from '../compat/releases.ts';
+import { LAST_RELEASE } from '../compat/releases.ts';
 import { sentMore } from '../interop/helpers/official-client.ts';
 import { owning } from '../interop/helpers/owner.ts';
 import {
@@ -13,15 +13,18 @@ import {
 } from '../interop/helpers/small-log.ts';
 import { releasedProgram, THIS_BUILD, whyNoReleasedProgram } from './released-program.ts';
 
-const RELEASE = RELEASES.at(-1)!;
-const skip = whyNoReleasedProgram(RELEASE);
-const brokerArgs = [...(KEEPS_LITTLE.brokerArgs ?? []), '--feature-level', String(RELEASE.level)];
+const skip = whyNoReleasedProgram(LAST_RELEASE);
+const brokerArgs = [
+  ...(KEEPS_LITTLE.brokerArgs ?? []),
+  '--feature-level',
+  String(LAST_RELEASE.level),
+];
 
 suite('a snapshot between versions', { skip, timeout: 290_000 }, () => {
   for (const direction of ['from', 'to']) {
-    test(`${direction} ${RELEASE.version}`, () =>
+    test(`${direction} ${LAST_RELEASE.version}`, () =>
       owning(async (owner) => {
-        const programs = [releasedProgram(RELEASE).binFolder, THIS_BUILD];
+        const programs = [releasedProgram(LAST_RELEASE).binFolder, THIS_BUILD];
         const [sender, receiver] = direction === 'from' ? programs : programs.toReversed();
         let away: string | null = null;
         const binFolderOf = (nodeId: string) => (nodeId === away ? receiver! : sender!);

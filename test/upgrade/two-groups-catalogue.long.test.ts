@@ -1,6 +1,5 @@
 /** Two broker groups of 0.2.0 with access enforced get one catalogue, and a third group joins it. */
 import { deepEqual, equal, match } from 'node:assert/strict';
-
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -59,13 +58,15 @@ test('groups of 0.2.0 keep what they have, and are told where they differ', opti
     await runOld('topic create orders --queues 4', b);
     await runOld('send orders kept', b);
     binFolder = THIS_BUILD;
-    // A name server of 0.2.0 forgets a group that has stopped.
+    for (const group of [a, b]) await group.kill('n1', 'SIGTERM');
     await a.kill('namesrv', 'SIGTERM');
     await a.startNameServer();
     for (const group of [a, b]) {
-      await group.kill('n1', 'SIGTERM');
       await group.startNode('n1');
-      await run('cluster features --finalize 3 --yes', group);
+      await waitFor(
+        'the migration',
+        async () => (await fetch(`http://${group.node('n1').http}/readyz`)).ok || null,
+      );
     }
     await shows(/broker-b follows broker-a/);
     const shown = await run('catalogue show');
@@ -74,8 +75,8 @@ test('groups of 0.2.0 keep what they have, and are told where they differ', opti
     match((await mqRaft(owner, cwd, ...argsOf('check'))).stdout, /differ from the catalogue: 2/);
     await run('catalogue settle topic orders --from broker-b');
     await run('user rotate shop');
-    await runOld('topic create refunds --queues 2');
-    await runOld('user add till');
+    await run('topic create refunds --queues 2');
+    await run('user add till');
 
     const c = await start('broker-c', a.nameServer);
     await shows(/broker-c follows broker-a/);

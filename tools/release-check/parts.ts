@@ -1,7 +1,6 @@
 /** The parts of the release check that are commands. Each test file is a part too, named by its path. */
 import { rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { RELEASES } from '../../test/compat/releases.ts';
 import { CANARIES } from '../../test/jepsen-like/canaries/cases.ts';
 import { cellsOf } from '../../test/jepsen-like/grid-cells.ts';
 import { lookAtMachine } from '../../test/jepsen-like/harness/machine.ts';
@@ -43,7 +42,7 @@ function gridLine(cell: string): string {
 }
 
 function upgradeLine(): string {
-  const checkout = relative('.', join(releasedProgram(RELEASES.at(-1)).binFolder, '../../..'));
+  const checkout = relative('.', join(releasedProgram().binFolder, '../../..'));
   const run = `--seed ${GRID.seed} --seconds ${UPGRADE_SECONDS}`;
   return `npm run jepsen -- ${run} --nemesis upgrade --upgrade-from ${checkout}`;
 }

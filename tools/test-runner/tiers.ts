@@ -65,13 +65,14 @@ export const LONG_AFTER_CHANGES: readonly ChangeRule[] = [
     ],
     tests: [
       'dist/test/upgrade/directory-lock.long.',
-      'dist/test/upgrade/sql-filter.long.',
       'dist/test/upgrade/mixed-access.long.',
       'dist/test/upgrade/way-back.long.',
       'dist/test/upgrade/two-groups-catalogue.long.',
       'dist/test/upgrade/old-rot.long.',
       'dist/test/upgrade/snapshot.long.',
       'dist/test/upgrade/level-3-data.long.',
+      'dist/test/upgrade/killed-migration.long.',
+      'dist/test/upgrade/stored-data.long.',
     ],
   },
   {

@@ -1,13 +1,13 @@
 /**
  * What each release stored opens whole: a data directory whose log has lost its beginning, and a backup.
- * What this build has added to the directory opens under the release again, until the feature level rises.
+ * What this build has added to the directory opens under the last release, until the feature level rises.
  */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import type { DeliveredMessage } from '../../src/protocol/broker-api.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
-import { RELEASES } from '../compat/releases.ts';
+import { LAST_RELEASE, RELEASES } from '../compat/releases.ts';
 import { readWholeTopic } from '../interop/helpers/audit.ts';
 import { aWorkingDirectory, jsonLines, mqRaft } from '../interop/helpers/dev-process.ts';
 import {
@@ -35,7 +35,7 @@ const DRAIN_TIMEOUT_MS = 60_000;
 for (const release of RELEASES) {
   const options = { timeout: 290_000, skip: whyNoReleasedProgram(release) };
   suite(`data of ${release.version}`, options, () => {
-    test('directory and backup open whole, and the directory opens under the release again', async (t) => {
+    test('directory and backup open whole, and the directory opens under the last release', async (t) => {
       const released = releasedProgram(release).binFolder;
       await owning(async (owner) => {
         let binFolder = released;
@@ -71,13 +71,13 @@ for (const release of RELEASES) {
         const withNew = await readWholeTopic(cluster, TOPIC);
         equal(withNew.length, before.length + added.sent.length);
         await closeClients(owner);
-        binFolder = released;
+        binFolder = releasedProgram(LAST_RELEASE).binFolder;
         await restart(cluster);
         deepEqual(contentOf(await readWholeTopic(cluster, TOPIC)), contentOf(withNew));
 
         binFolder = THIS_BUILD;
         await restart(cluster);
-        await new FeatureOperator(owner, cluster, cwd).raise(release.level, FEATURE_LEVEL_MAX);
+        await new FeatureOperator(owner, cluster, cwd).raise(LAST_RELEASE.level, FEATURE_LEVEL_MAX);
         deepEqual(contentOf(await readWholeTopic(cluster, TOPIC)), contentOf(withNew));
         const log = cluster.logOf(cluster.nodes[0]!.nodeId);
         ok(
