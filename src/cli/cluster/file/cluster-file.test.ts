@@ -62,7 +62,7 @@ function running(
     const voters = members.filter(({ role }) => role === 'voter').map(({ nodeId }) => nodeId);
     return {
       name,
-      report: { clusterId: file.cluster, members, voters, removed, lock: null, featureLevel: 4 },
+      report: { clusterId: file.cluster, members, voters, removed, lock: null, featureLevel: 6 },
       policy: { ...sites, leaderZones: sites.leaders?.zones ?? [] },
       caughtUp,
       nameServers: [file.nameServers],

@@ -61,7 +61,7 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   failOverFinish: { to: 'west', loss: LOSS },
   moveFinish: { topics: [{ topic: 't', topicId: 'i', queues: [{ queueId: 0, epoch: 0 }] }] },
   trafficHistory: { of: 'topic' },
-  idsKnown: { idHashes: [1], ids: ['m'] },
+  idsKnown: { ids: ['m'] },
   putBack: { records: [Buffer.from('r')], passedBy: [] },
   messagesKept: {
     origin: 'broker-a',
@@ -69,7 +69,6 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   },
   lossesMend: { origin: 'broker-a', losses: [{ number: 1, madeGoodCount: 1, doneOffset: 1 }] },
   copySource: { record: Buffer.from('r') },
-  retryRedeliver: { record: Buffer.from('r') },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
   outboundRepeat: {
     receiver: 'broker-b',
