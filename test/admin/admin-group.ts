@@ -1,6 +1,7 @@
 /** A group of replicas in one process with administration on each node: everything but the wire. */
 
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { NodeId } from '../../src/base/units.ts';
 import type { BrokerGroups } from '../../src/broker/common/broker-groups.ts';
 import { NodeSecurity } from '../../src/broker/front/access/node-security.ts';
@@ -95,6 +96,8 @@ export class AdminGroup {
   brokerGroups: BrokerGroups | null = null;
   /** Raft goes on meanwhile. */
   areCallsLost = false;
+  /** Calls to these nodes get no answer until the caller gives up. */
+  readonly hung = new Set<NodeId>();
   /** For a test that puts a broker on each node. */
   standbyReportOf = (_nodeId: NodeId): StandbyReport | null => null;
   timeOf = (_node: RunningNode, clock: Clock): LeaderTime => new LeaderTime(clock);
@@ -263,7 +266,9 @@ export class AdminGroup {
         const to = [...this.admins.keys()].find((nodeId) => addressOf(nodeId) === address);
         const admin = to === undefined ? undefined : this.admins.get(to);
         const isCut = to !== undefined && this.group.network.isCut(from, to);
-        if (admin === undefined || isCut || this.areCallsLost) {
+        const isHung = to !== undefined && this.hung.has(to);
+        if (isHung) await once(signal, 'abort');
+        if (admin === undefined || isCut || isHung || this.areCallsLost) {
           throw new BrokerCallFailure('unreachable', `${address} did not answer: nobody is there`);
         }
         const asked = ADMIN_CALLS.decodeCall(ADMIN_CALLS.encodeCall(call));

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { NodeId } from '../../src/base/units.ts';
-import { MIGRATION_POLL_MS } from '../../src/broker/group/admin/limits.ts';
+import { HEALTH_ASK_MS_MAX, MIGRATION_POLL_MS } from '../../src/broker/group/admin/limits.ts';
 import { SERVED_LEVEL_MIN } from '../../src/protocol/level-of.ts';
 import { recoveryNote } from '../../src/store/offline/disaster-recovery/membership-entries.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
@@ -144,6 +144,20 @@ test('a leader that hears of no majority in favour leaves the level, and does no
   equal((await admins.ask({ kind: 'health' })).kind, 'health');
   admins.areCallsLost = false;
   await untilLevel(BEFORE);
+});
+
+test('a member that hangs does not hold the migration up for the time of a call', async (t) => {
+  const { admins, group, start, stopAll } = await anOldGroup(t);
+  await stopAll();
+  await start(TODAY, ...group.nodeIds);
+  const { replica } = group.node(n(1));
+  const others = () => group.nodeIds.filter((nodeId) => nodeId !== replica.leader());
+  while (replica.leader() === null) await group.turn();
+  admins.hung.add(others()[0]!);
+  await group.pass(HEALTH_ASK_MS_MAX / 2);
+  ok(group.serving !== null);
+  admins.hung.clear();
+  await group.pass(HEALTH_ASK_MS_MAX);
 });
 
 test('a dead standby of an old version keeps nobody waiting, and ends nobody else when it returns', async (t) => {

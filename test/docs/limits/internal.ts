@@ -36,7 +36,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     'API_LIMITS.sharedMax API_LIMITS.sharedMsMax API_LIMITS.sharedMsMin API_LIMITS.staleMsMax',
   'broker/group/admin/limits.ts': `ACTOR_LENGTH_MAX ADMIN_CALL_MS_MAX BACKLOGS_TOLD_MAX CATCHUP_SAMPLES_MAX CATCHUP_SAMPLE_MS_MIN
     DRAIN_HEARD_MS_MAX EVENTS_PER_ANSWER_MAX MIXED_SUBSCRIPTIONS_TOLD_MAX STEP_MS_MAX STORE_UUID_LENGTH_MAX
-    UNDER_WAY_MS_MAX LEADER_ZONES`,
+    UNDER_WAY_MS_MAX MIGRATION_STRAGGLER_MS_MAX LEADER_ZONES`,
   'broker/group/admin/plan/voters-checks.ts': 'VOTERS_MIN',
   'broker/group/topology/catalogue/limits.ts': 'CATALOGUE',
   'broker/group/recovery/lost/limits.ts': 'LOST_GROUPS',

@@ -68,6 +68,8 @@ export const FEATURE_POLL_PERIOD_MS = 5_000;
 export const MIGRATION_POLL_MS = 1_000;
 /** How often a leader below the served feature level tries to raise it. Clients wait meanwhile. */
 export const MIGRATION_LEADER_POLL_MS = 100;
+/** How long a node below the served feature level waits for more members, once a majority has told its version. */
+export const MIGRATION_STRAGGLER_MS_MAX = 200;
 /** How long all members must support a level before it is raised automatically: the time to roll back an upgrade. */
 export const FEATURE_SETTLED_MS = 10 * 60 * 1_000;
 

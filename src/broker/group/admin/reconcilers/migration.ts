@@ -7,13 +7,21 @@
  */
 
 import { type NodeId, PhysicalOffset } from '../../../../base/units.ts';
+import type { Timer } from '../../../../io/clock.ts';
 import { PeriodicTask } from '../../../../io/periodic-task.ts';
 import type { NodeHealth } from '../../../../protocol/admin/admin-report.ts';
 import { SERVED_LEVEL_MIN } from '../../../../protocol/level-of.ts';
+import type { Membership } from '../../../../raft/membership.ts';
+import { holdsMajority } from '../../../../raft/quorum.ts';
 import { encodeCommandRecord } from '../../../../store/state/features/commands.ts';
 import { FEATURE_LEVELS } from '../../../../store/state/features/feature-levels.ts';
 import type { LeaderTime } from '../../core/leader/leader-time.ts';
-import { MIGRATION_LEADER_POLL_MS, MIGRATION_POLL_MS, OWN_ACTOR } from '../limits.ts';
+import {
+  MIGRATION_LEADER_POLL_MS,
+  MIGRATION_POLL_MS,
+  MIGRATION_STRAGGLER_MS_MAX,
+  OWN_ACTOR,
+} from '../limits.ts';
 import { levelAt, type SurveyOptions, surveyMembers } from '../view/survey.ts';
 
 const RELEASE_BEFORE = FEATURE_LEVELS[SERVED_LEVEL_MIN - 1]?.version;
@@ -77,14 +85,26 @@ export class Migration {
     return MIGRATION_LEADER_POLL_MS;
   }
 
-  /** A new group does not wait for a founder that has not started: a call to it may take a second to fail. */
+  /** Once a majority has answered, the others get little time: a silent member must not hold the group up. */
   async #runningMembers(): Promise<readonly NodeHealth[]> {
-    const { nodeId: self, peers } = this.#options.replica.status();
-    const absent = this.#isNew ? peers.filter(({ connected }) => !connected) : [];
-    const isAsked = (nodeId: NodeId) =>
-      nodeId === self || !absent.some((peer) => peer.nodeId === nodeId);
-    const answers = await surveyMembers(this.#options, isAsked);
-    return [...answers.values()].flatMap(({ health }) => health ?? []);
+    const { clock, replica } = this.#options;
+    const { membership, nodeId: self, peers } = replica.status();
+    // A call to a founder that has not started would put its channel into a reconnection pause.
+    const asked = peers.filter(({ connected }) => connected || !this.#isNew);
+    const running: NodeHealth[] = [];
+    const timers: Timer[] = [];
+    await new Promise((resolve, reject) => {
+      const ask = async (nodeId: NodeId): Promise<void> => {
+        const answers = await surveyMembers(this.#options, (each) => each === nodeId);
+        const health = answers.get(nodeId)?.health ?? null;
+        if (health !== null) running.push(health);
+        if (timers.length === 0 && isQuorum(running, membership.membership))
+          timers.push(clock.setTimer(MIGRATION_STRAGGLER_MS_MAX, () => resolve(null)));
+      };
+      Promise.all([self, ...asked.map(({ nodeId }) => nodeId)].map(ask)).then(resolve, reject);
+    });
+    for (const timer of timers) timer.cancel();
+    return [...running];
   }
 
   /** Why this node must not stay in the group; null if it may. */
@@ -106,11 +126,7 @@ export class Migration {
     const { finalLevel, replica, time } = this.#options;
     const { membership, index: configIndex } = replica.status().membership;
     const supported = Math.min(...running.map(({ featureLevelMax }) => featureLevelMax));
-    const hasMajority = (voters: readonly NodeId[]) =>
-      voters.length === 0 ||
-      2 * running.filter(({ nodeId }) => voters.includes(nodeId)).length > voters.length;
-    if (supported < SERVED_LEVEL_MIN) return;
-    if (!hasMajority(membership.voters) || !hasMajority(membership.outgoing)) return;
+    if (supported < SERVED_LEVEL_MIN || !isQuorum(running, membership)) return;
     const level = this.#isNew ? Math.min(finalLevel, supported) : SERVED_LEVEL_MIN;
     const words = { actor: OWN_ACTOR, action: `features finalize ${level}`, phase: 'done' };
     const line = { ...words, atMs: time.nowMs(), planHash: '', details: '', configIndex };
@@ -119,6 +135,11 @@ export class Migration {
     // Whatever the outcome, the next run sees whether the level has risen.
     await replica.propose({ records, messageRecordAt: [] });
   }
+}
+
+function isQuorum(running: readonly NodeHealth[], { voters, outgoing }: Membership): boolean {
+  const sets = outgoing.length === 0 ? [voters] : [voters, outgoing];
+  return holdsMajority(sets, (voter) => running.some(({ nodeId }) => nodeId === voter));
 }
 
 function refusalText({ nodeId, version }: NodeHealth, level: number): string {
