@@ -15,16 +15,6 @@ async function findingsOf(admins: AdminGroup): Promise<readonly string[]> {
   );
 }
 
-test('a member that has not yet copied the setting classic-repeats causes no warning', async (t) => {
-  const admins = await AdminGroup.started();
-  t.after(() => admins.stopAll());
-  const unrecorded = [{ key: 'classic-repeats', value: 'drop' }];
-  for (const number of [1, 2, 3]) admins.facts.set(n(number), { unrecorded });
-  deepEqual(await findingsOf(admins), ['warning classicRepeats']);
-  for (const number of [1, 2]) admins.facts.set(n(number), { unrecorded: [] });
-  deepEqual(await findingsOf(admins), []);
-});
-
 test('consumers that share a client id cause a warning', async (t) => {
   const admins = await AdminGroup.started();
   t.after(() => admins.stopAll());

@@ -19,7 +19,7 @@ function printed(...files: readonly KeyFileReport[]): string {
     return aHealth(NodeId(`n${at + 1}`), { security });
   });
   const check = keyCheck(healths, 100 * DAY_MS);
-  const report = { checks: [], consumerChecks: [], members: [], ...(check && { keyCheck: check }) };
+  const report = { checks: check ? [check] : [], consumerChecks: [], members: [] };
   return checkReportText(report, [], 200, (text) => text);
 }
 

@@ -455,7 +455,7 @@ test('without a leader a change is refused in time, and one node still says what
   await admins.stopAll();
 });
 
-test('check warns from 80 % of the topics or consumer groups, in a field that older programs skip', async () => {
+test('check warns from 80 % of the topics or consumer groups', async () => {
   const admins = await AdminGroup.started();
   const checkAt = async (count: number) => {
     admins.capacityUsage = [
@@ -463,7 +463,9 @@ test('check warns from 80 % of the topics or consumer groups, in a field that ol
     ];
     const response = await admins.ask({ kind: 'check' });
     ok(response.kind === 'check');
-    return response.report.capacity?.checks.map(({ verdict, observed }) => [verdict, observed]);
+    return response.report.checks
+      .filter(({ id }) => id === 'consumerGroupCount')
+      .map(({ verdict, observed }) => [verdict, observed]);
   };
   deepEqual(await checkAt(79), [['ok', '79 of 100 consumer groups']]);
   deepEqual(await checkAt(80), [['warning', '80 of 100 consumer groups']]);
@@ -479,7 +481,7 @@ test('the doctor is green on a healthy group, and red with the numbers when a vo
   };
   const first = await examine();
   deepEqual(
-    [...first.checks, ...first.consumerChecks].filter(({ verdict }) => verdict !== 'ok'),
+    first.checks.filter(({ verdict }) => verdict !== 'ok'),
     [],
   );
   const subscribers = [
@@ -487,7 +489,7 @@ test('the doctor is green on a healthy group, and red with the numbers when a vo
     { clientId: 'c2', tags: [] },
   ] as const;
   admins.mixedSubscriptions = [{ group: 'billing', topic: 'payments', subscribers }];
-  const [mixed] = (await examine()).consumerChecks;
+  const mixed = (await examine()).checks.find(({ id }) => id === 'sameSubscriptions');
   deepEqual(
     [mixed?.id, mixed?.verdict, mixed?.observed],
     [
@@ -505,7 +507,7 @@ test('the doctor is green on a healthy group, and red with the numbers when a vo
   const red = checks.filter(({ verdict }) => verdict === 'failed').map(({ id }) => id);
   deepEqual(red, ['quorumMargin', 'twoCopies', 'nobodyUnderRepair', 'membersAnswer']);
   const yellow = checks.filter(({ verdict }) => verdict === 'warning').map(({ id }) => id);
-  deepEqual(yellow, ['swap']);
+  deepEqual(yellow, ['swap', 'sameSubscriptions']);
   equal(members.find(({ nodeId }) => nodeId === a)?.health, null);
   // Who is under repair is not counted on, and nobody else may leave.
   const failed = await admins.refused({ kind: 'remove', nodeIds: [a!] }, { allow: ['belowThree'] });

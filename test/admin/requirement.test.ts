@@ -151,7 +151,7 @@ test('without a requirement nothing is written, and check names the node that di
   const examine = async () => {
     const response = await admins.ask({ kind: 'check' });
     ok(response.kind === 'check');
-    return response.report.securityCheck;
+    return response.report.checks.find(({ id }) => id === 'sameSecurity');
   };
   equal((await examine())?.verdict, 'ok');
   admins.means.set(n(2), LAX);
@@ -170,7 +170,8 @@ test('check names a chain that ends soon or is not trusted', async () => {
     admins.means.set(n(2), { ...ABLE, certificate: { ...certificate, ...ofN2 } });
     const response = await admins.ask({ kind: 'check' });
     ok(response.kind === 'check');
-    return `${response.report.certificateCheck?.verdict} ${response.report.certificateCheck?.observed}`;
+    const found = response.report.checks.find(({ id }) => id === 'certificates');
+    return `${found?.verdict} ${found?.observed}`;
   };
   match(await examine({}), /^ok n1: valid until 2200-01-01/);
   const ending = { isEnding: true, authority: 'Acme' };

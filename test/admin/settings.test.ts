@@ -1,8 +1,7 @@
 /** Members whose own settings differ, in a cluster that has not recorded them. */
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeId } from '../../src/base/units.ts';
-import { classicRepeatsCheck } from '../../src/broker/group/admin/plan/settings-check.ts';
 import { withAllChecks } from '../../src/protocol/admin/admin-plan.ts';
 import { AdminGroup } from './admin-group.ts';
 
@@ -22,7 +21,7 @@ test('`check` and the plans that can change the leader name the differences, and
   const named = async () => {
     const checked = await admins.ask({ kind: 'check' });
     ok(checked.kind === 'check');
-    const all = [checked.report.settingsCheck?.observed];
+    const all = [checked.report.checks.find(({ id }) => id === 'sameSettings')?.observed];
     for (const change of [
       { kind: 'transfer', to: null },
       { kind: 'drain', nodeId: n1 },
@@ -30,11 +29,6 @@ test('`check` and the plans that can change the leader name the differences, and
     ] as const) {
       const planned = await admins.ask(change, { dryRun: true });
       ok(planned.kind === 'planned');
-      equal(
-        planned.checks.some(({ id }) => id === 'sameSettings'),
-        false,
-        '0.3.0 would refuse it',
-      );
       all.push(withAllChecks(planned).checks.find(({ id }) => id === 'sameSettings')?.observed);
     }
     return all;
@@ -66,26 +60,4 @@ test('the plan of `resume` names the retention that will apply, even if all memb
   deepEqual(await named(), ['warning retention-hours: n1=72 n2=72 n3=72']);
   for (const nodeId of nodeIds) admins.facts.set(nodeId, { unrecorded: [] });
   deepEqual(await named(), []);
-});
-
-test('`check` explains `classic-repeats: drop` until the cluster has recorded a value', async (t) => {
-  const n2 = NodeId('n2');
-  const admins = await AdminGroup.started({});
-  t.after(() => admins.stopAll());
-  const verdicts: (string | undefined)[] = [];
-  for (const values of [['drop'], ['store'], []]) {
-    admins.facts.set(n2, {
-      unrecorded: values.map((value) => ({ key: 'classic-repeats', value })),
-    });
-    const checked = await admins.ask({ kind: 'check' });
-    ok(checked.kind === 'check');
-    verdicts.push(checked.report.repeatsCheck?.verdict);
-  }
-  deepEqual(verdicts, ['warning', undefined, undefined]);
-});
-
-test('`check` passes a recorded `classic-repeats: drop`, and points to once keys', () => {
-  const checkFor = (value: string) => classicRepeatsCheck([], [{ key: 'classic-repeats', value }]);
-  deepEqual([checkFor('store')?.verdict, checkFor('drop')?.verdict], [undefined, 'ok']);
-  ok(checkFor('drop')?.observed.includes('--once'));
 });

@@ -15,6 +15,13 @@ import { AdminGroup, addressOf, n } from './admin-group.ts';
 
 const set = (change: PolicyChange): AdminRequest => ({ kind: 'setSites', ...change });
 const LIFT = { kind: 'lift' } as const;
+const OF_SITES: readonly Check['id'][] = [
+  'survives',
+  'twoSites',
+  'leaderZones',
+  'sameLocation',
+  'standbyLag',
+];
 const SETTLE_MS = 5_000;
 
 /** The first letter of a zone is its region. */
@@ -45,7 +52,9 @@ async function inZones(t: TestContext, zones: string) {
     errors: async () => {
       const answer = await admins.ask({ kind: 'check' });
       ok(answer.kind === 'check');
-      const bad = answer.report.sites?.checks.filter(({ verdict }) => verdict !== 'ok') ?? [];
+      const bad = answer.report.checks.filter(
+        ({ id, verdict }) => OF_SITES.includes(id) && verdict !== 'ok',
+      );
       return bad.map(({ id, verdict }) => `${id} ${verdict}`);
     },
     trail: async () => {

@@ -73,7 +73,7 @@ async function replaceLeader({ admins, group }: StandbyScene): Promise<void> {
 async function standbyCheckOf({ admins }: StandbyScene) {
   const answer = await admins.ask({ kind: 'check' });
   ok(answer.kind === 'check');
-  return answer.report.sites?.checks.find(({ id }) => id === 'standbyLag');
+  return answer.report.checks.find(({ id }) => id === 'standbyLag');
 }
 
 test('the lag is true while a standby is silent, the group is idle, and the leader is new', async () => {

@@ -101,9 +101,9 @@ async function machinesSeen(invocation: Invocation): Promise<readonly MachineSta
 
 async function reportOf(invocation: Invocation): Promise<CheckReport> {
   const { report } = await askGroup(invocation, { kind: 'check' });
-  const [{ context }, { preparations }] = [invocation, report];
-  if (context === null || preparations === undefined) return report;
+  const { context } = invocation;
+  const hasStandbys = allChecksOf(report).some(({ id }) => id === 'standbyNameServer');
+  if (context === null || !hasStandbys) return report;
   const { report: members } = await askGroup(invocation, { kind: 'members' });
-  const checks = [...preparations.checks, ...contextChecks(context, report, members)];
-  return { ...report, preparations: { checks } };
+  return { ...report, checks: [...report.checks, ...contextChecks(context, report, members)] };
 }

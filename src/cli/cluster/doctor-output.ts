@@ -42,15 +42,11 @@ export function checkReportText(
   return `${healthLines(report.members, columns, paint).join('\n')}\n\n${checks}${adviceTexts(report, columns, paint).join('')}`;
 }
 
-/** These checks say something even when they pass. One text for each. */
-export function adviceTexts(
-  { repeatsCheck, keyCheck }: CheckReport,
-  columns: number,
-  paint: Paint,
-): readonly string[] {
-  return [repeatsCheck, keyCheck].flatMap((check) =>
-    check?.verdict === 'ok' ? `${checkLines(check, columns, paint).join('\n')}\n` : [],
-  );
+/** The check of the cluster key says something even when it passes. */
+export function adviceTexts(report: CheckReport, columns: number, paint: Paint): readonly string[] {
+  return allChecksOf(report)
+    .filter(({ id, verdict }) => id === 'clusterKey' && verdict === 'ok')
+    .map((check) => `${checkLines(check, columns, paint).join('\n')}\n`);
 }
 
 export function healthLines(

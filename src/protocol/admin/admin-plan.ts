@@ -167,6 +167,8 @@ export const CHECK_IDS = [
   'machineAnswers',
   'machineLoss',
   'machineSize',
+  /** Stands for the checks of later versions. Version 0.6.0 refuses an id that it does not know, so a new one needs level 7. */
+  'other',
 ] as const;
 export type CheckId = (typeof CHECK_IDS)[number];
 
@@ -175,7 +177,7 @@ export const CHECK_VERDICTS = ['ok', 'warning', 'failed'] as const;
 export type CheckVerdict = (typeof CHECK_VERDICTS)[number];
 
 export const checkFields = {
-  id: field(1, word(CHECK_IDS)),
+  id: field(1, word(CHECK_IDS, 'other')),
   verdict: field(2, word(CHECK_VERDICTS)),
   /** The member that the check is about; null: the whole group. */
   subject: field(3, orNull(nodeId)),
@@ -203,7 +205,7 @@ export const plan = {
   action: field(3, text),
   /** The steps in order; those already done come first. */
   steps: field(4, list(step)),
-  /** This check travels separately, because older programs refuse a check that they do not know. See `withAllChecks`. */
+  /** A warning that belongs to every answer with this plan. See `withAllChecks`. */
   settingsCheck: field(5, optional(message(checkFields))),
 };
 

@@ -188,31 +188,19 @@ const memberHealth = {
 export const checkReport = {
   checks: field(1, list(checkFields)),
   members: field(2, list(memberHealth)),
-  /** These checks travel separately, because older programs refuse a report with checks that they do not know. */
+  // Only version 0.6.0 fills the following fields. Read a report with `allChecksOf`.
   consumerChecks: field(3, list(checkFields)),
-  /** Separate for the same reason. */
   securityCheck: field(8, optional(message(checkFields))),
-  /** Separate for the same reason; absent if no member has `tls-cert`. */
   certificateCheck: field(31, optional(message(checkFields))),
-  /** Separate for the same reason; absent if no member has a cluster key. */
   keyCheck: field(110, optional(message(checkFields))),
-  /** Separate for the same reason; absent if there is nothing to report. */
   history: field(9, optional(message({ checks: field(1, list(checkFields)) }))),
-  /** Separate for the same reason. */
   capacity: field(12, optional(message({ checks: field(1, list(checkFields)) }))),
-  /** Separate for the same reason. */
   retention: field(70, optional(message({ checks: field(1, list(checkFields)) }))),
-  /** Separate for the same reason; absent if the members agree. */
   settingsCheck: field(80, optional(message(checkFields))),
-  /** Separate for the same reason; absent once the cluster has chosen. */
   repeatsCheck: field(87, optional(message(checkFields))),
-  /** Separate for the same reason; absent unless classic consumers share a client id. */
   clientIdsCheck: field(95, optional(message(checkFields))),
-  /** Separate for the same reason; absent unless new pull consumers are sent back since a restore. */
   rewindsCheck: field(96, optional(message(checkFields))),
-  /** Checks of what a disaster needs, separate for the same reason. Absent if nothing is prepared for one. */
   preparations: field(88, optional(message({ checks: field(1, list(checkFields)) }))),
-  /** Separate for the same reason; absent in a group without locations. */
   sites: field(50, optional(message({ checks: field(1, list(checkFields)) }))),
 };
 

@@ -12,7 +12,14 @@ import {
   type AdminResponse,
 } from './admin.ts';
 import { CHANGE_STATES } from './admin-changes.ts';
-import { ALLOWANCES, CHECK_IDS, CHECK_VERDICTS, STEP_KINDS, STEP_STATUSES } from './admin-plan.ts';
+import {
+  ALLOWANCES,
+  CHECK_IDS,
+  CHECK_VERDICTS,
+  type CheckId,
+  STEP_KINDS,
+  STEP_STATUSES,
+} from './admin-plan.ts';
 import { CATCHUP_STATES, DEPARTURE_STATES, MEMBER_ROLES, NODE_STATES } from './admin-report.ts';
 
 const nodeId = fc.constantFrom('n1', 'n2', 'n_3', 'N-4').map(NodeId);
@@ -286,4 +293,20 @@ test('whatever bytes come, they are a call, or a CodecError', () => {
 test('an empty call asks for nothing', () => {
   throws(() => ADMIN_CALLS.decodeCall(new Uint8Array(0)), CodecError);
   throws(() => ADMIN_CALLS.decodeReply(new Uint8Array(0)), CodecError);
+});
+
+test('a check of a later version keeps its verdict and its words', () => {
+  const words = {
+    verdict: 'failed',
+    subject: null,
+    observed: 'o',
+    limit: 'l',
+    remedy: 'r',
+  } as const;
+  const answerWith = (id: CheckId): AdminReply => {
+    const report = { checks: [{ id, ...words }], consumerChecks: [], members: [] };
+    return { kind: 'answer', response: { kind: 'check', report } };
+  };
+  const bytes = ADMIN_CALLS.encodeReply(answerWith('ofTomorrow' as CheckId));
+  deepEqual(plain(ADMIN_CALLS.decodeReply(bytes)), plain(answerWith('other')));
 });

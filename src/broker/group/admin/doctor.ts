@@ -8,7 +8,6 @@ import type {
 import { type Pause, pausedPhrase } from '../../../protocol/admin/pause.ts';
 import { joined, verbatim, type Worded, worded } from '../../../protocol/failures/reasons.ts';
 import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
-import type { SettingRow } from '../../../protocol/requests/settings.ts';
 import type { StandbyReport } from '../../../protocol/requests/standby.ts';
 import { CAPACITY } from '../../common/limits/metadata.ts';
 import { quoted } from '../../common/names.ts';
@@ -34,7 +33,7 @@ import { keyCheck } from './plan/key-check.ts';
 import { type LeaderClock, nodeChecks, skewCheck } from './plan/node-checks.ts';
 import { arithmeticOf, arithmeticPhrase } from './plan/quorum-arithmetic.ts';
 import { sameSecurityCheck } from './plan/requirement.ts';
-import { classicRepeatsCheck, sameSettingsCheck } from './plan/settings-check.ts';
+import { sameSettingsCheck } from './plan/settings-check.ts';
 import { siteHealthChecks } from './plan/site-checks.ts';
 import { standbyLagCheck } from './plan/standby-lag-check.ts';
 import { standbyNameServerChecks } from './plan/standby-name-servers.ts';
@@ -48,8 +47,10 @@ export interface ClientProblem {
   readonly parkedCount: number;
   readonly standbys?: StandbyReport | null | undefined;
   readonly archive?: ArchiveLag | null | undefined;
-  /** The recorded settings of the cluster and of topics. */
-  readonly settings: Iterable<SettingRow>;
+  readonly sharedClientIds: readonly SharedClientId[];
+  /** New pull consumers are sent back since a restore. */
+  readonly rewindsUnknown: boolean;
+  readonly retention: readonly Check[];
   readonly usages: readonly CapacityUsage[];
   /** Why the rule of two sites stops writes. */
   readonly stall?: Worded | null;
@@ -60,17 +61,9 @@ export function examine(
   view: GroupView,
   answers: Answers,
   leader: LeaderClock,
-  {
-    mixed,
-    parkedCount,
-    usages,
-    catalogue,
-    stall = null,
-    standbys,
-    archive,
-    settings,
-  }: ClientProblem,
+  problems: ClientProblem,
 ): CheckReport {
+  const { archive, catalogue, stall = null, standbys } = problems;
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
   const awaited = view.members
@@ -79,59 +72,37 @@ export function examine(
         view.membership.learners.includes(nodeId) && storeUuid === null && !isMet,
     )
     .map(({ nodeId }) => nodeId);
-  const ofHistory = [
+  const present = view.membership.members.filter(({ nodeId }) => !awaited.includes(nodeId));
+  const checks = [
+    marginCheck(view),
+    ...settledChecks(view, true),
+    twoCopiesCheck(view),
+    ...zoneChecks(null, view.membership.voters, view),
+    repairCheck(view, []),
+    answersCheck(members, awaited),
+    lockCheck(view),
+    versionCheck(view, healths),
+    ...healths.flatMap((health) => nodeChecks(health, leader.nowMs)),
+    ...members.flatMap((member) => skewCheck(member, leader)),
+    ...siteHealthChecks(view, stall),
+    standbys && standbyLagCheck(standbys, awaited, healths),
+    ...standbyNameServerChecks(present, healths),
+    archive && archiveCheck(archive),
     ...historyChecks(view.paused, healths),
     ...(catalogue ? catalogueChecks(catalogue) : []),
+    subscriptionCheck(problems.mixed),
+    transactionCheck(problems.parkedCount),
+    callersCheck(healths),
+    ...problems.retention,
+    ...problems.usages.map(capacityCheck),
+    sameSecurityCheck(healths),
+    sameSettingsCheck(healths),
+    problems.sharedClientIds.length > 0 ? clientIdsCheck(problems.sharedClientIds) : null,
+    problems.rewindsUnknown ? rewindsCheck() : null,
+    certificateCheck(healths),
+    keyCheck(healths, leader.nowMs),
   ];
-  const ofSites = [
-    ...siteHealthChecks(view, stall),
-    ...(standbys ? [standbyLagCheck(standbys, awaited, healths)] : []),
-  ];
-  const preparations = [
-    ...standbyNameServerChecks(
-      view.membership.members.filter(({ nodeId }) => !awaited.includes(nodeId)),
-      healths,
-    ),
-    ...(archive ? [archiveCheck(archive)] : []),
-  ];
-  const settingsCheck = sameSettingsCheck(healths);
-  const repeatsCheck = classicRepeatsCheck(healths, settings);
-  return {
-    members,
-    ...(preparations.length > 0 && { preparations: { checks: preparations } }),
-    ...(repeatsCheck && { repeatsCheck }),
-    ...(settingsCheck && { settingsCheck }),
-    ...(ofSites.length > 0 && { sites: { checks: ofSites } }),
-    ...securityChecks(healths, leader.nowMs),
-    ...(ofHistory.length > 0 && { history: { checks: ofHistory } }),
-    capacity: { checks: usages.map(capacityCheck) },
-    consumerChecks: [
-      subscriptionCheck(mixed),
-      transactionCheck(parkedCount),
-      callersCheck(healths),
-    ],
-    checks: [
-      marginCheck(view),
-      ...settledChecks(view, true),
-      twoCopiesCheck(view),
-      ...zoneChecks(null, view.membership.voters, view),
-      repairCheck(view, []),
-      answersCheck(members, awaited),
-      lockCheck(view),
-      versionCheck(view, healths),
-      ...healths.flatMap((health) => nodeChecks(health, leader.nowMs)),
-      ...members.flatMap((member) => skewCheck(member, leader)),
-    ],
-  };
-}
-
-function securityChecks(healths: readonly NodeHealth[], nowMs: number) {
-  const [ofCertificates, ofKey] = [certificateCheck(healths), keyCheck(healths, nowMs)];
-  return {
-    securityCheck: sameSecurityCheck(healths),
-    ...(ofCertificates && { certificateCheck: ofCertificates }),
-    ...(ofKey && { keyCheck: ofKey }),
-  };
+  return { members, checks: checks.flatMap((each) => each ?? []), consumerChecks: [] };
 }
 
 /** Fails without a majority; warns if one more failure would cost the majority. */
@@ -283,7 +254,7 @@ function subscriptionCheck(mixed: readonly MixedSubscription[]): Check {
   });
 }
 
-export function clientIdsCheck(shared: readonly SharedClientId[]): Check {
+function clientIdsCheck(shared: readonly SharedClientId[]): Check {
   return checkOf('uniqueClientIds', 'warning', {
     observed: firstOf(shared, ({ group, clientId }) =>
       worded('sharedClientId', { group, clientId: quoted(clientId) }),
@@ -294,7 +265,7 @@ export function clientIdsCheck(shared: readonly SharedClientId[]): Check {
 }
 
 /** Only an operator ends this state, and a new consumer group may meet it months after the restore. */
-export function rewindsCheck(): Check {
+function rewindsCheck(): Check {
   return checkOf('consumersBack', 'warning', {
     observed: worded('rewindingSinceRestore'),
     limit: worded('needsNoRewinds'),

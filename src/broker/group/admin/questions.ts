@@ -16,13 +16,12 @@ import { adminError } from '../../../protocol/failures/errors.ts';
 import type { AnswerOf, RequestOf } from '../../../protocol/requests/define-request.ts';
 import { locationOf } from '../../../protocol/requests/sites.ts';
 import { stallOf } from '../../../replica/two-site-stall.ts';
-import { settingRows } from '../../../store/state/features/settings/settings.ts';
 import { freshAnswer } from '../core/leader/fresh-answer.ts';
 import type { LeaderTime } from '../core/leader/leader-time.ts';
 import { rewindsUnknown } from '../messaging/pull/reused-offsets.ts';
 import type { AdminOptions } from './admin-ports.ts';
 import type { JoinHandler } from './changes/join-handler.ts';
-import { clientIdsCheck, examine, rewindsCheck } from './doctor.ts';
+import { examine } from './doctor.ts';
 import { isKnown } from './plan/desired-membership.ts';
 import { retentionChecks } from './plan/retention-checks.ts';
 import type { CatchupMeter } from './view/catchup-meter.ts';
@@ -86,27 +85,20 @@ export function questionHandlers(
         const [answers, outlook] = await Promise.all([observer.answers(), options.outlook?.()]);
         const view = observer.viewWith(answers);
         const { parkedCount } = transactionCounts(replica);
-        const error = {
+        const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };
+        const isRoomShort = (options.diskRoom()?.level ?? 'ok') !== 'ok';
+        const report = examine(view, answers, own, {
           mixed: mixedSubscriptions(),
           parkedCount,
-          settings: replica.state.rows(settingRows).rows(),
           stall: stallOf(replica.status()),
           catalogue: options.catalogueHealth?.(),
           standbys: options.standbyReport?.(),
           archive: options.archiveLag?.(),
           usages: options.capacityUsage(),
-        };
-        const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };
-        const isRoomShort = (options.diskRoom()?.level ?? 'ok') !== 'ok';
-        const sharedIds = options.sharedClientIds?.() ?? [];
-        const report = {
-          ...examine(view, answers, own, error),
-          ...(sharedIds.length > 0 && { clientIdsCheck: clientIdsCheck(sharedIds) }),
-          ...(rewindsUnknown(replica.state) && { rewindsCheck: rewindsCheck() }),
-          ...(outlook && {
-            retention: { checks: retentionChecks(outlook, own.nowMs, isRoomShort) },
-          }),
-        };
+          sharedClientIds: options.sharedClientIds?.() ?? [],
+          rewindsUnknown: rewindsUnknown(replica.state),
+          retention: outlook ? retentionChecks(outlook, own.nowMs, isRoomShort) : [],
+        });
         return fresh(() => ({ kind: 'check', report }));
       },
     },

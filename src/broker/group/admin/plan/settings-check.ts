@@ -3,7 +3,6 @@
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import type { NodeHealth } from '../../../../protocol/admin/admin-report.ts';
 import { verbatim, worded } from '../../../../protocol/failures/reasons.ts';
-import type { SettingRow } from '../../../../protocol/requests/settings.ts';
 import { checkOf } from './check-builder.ts';
 
 /**
@@ -29,29 +28,5 @@ export function sameSettingsCheck(
     observed: verbatim(differences.join('; ')),
     limit: worded('needsSameSettings'),
     remedy: worded('recordSettings'),
-  });
-}
-
-/**
- * Warns that an upgraded cluster can drop a doubtful classic message although nobody chose that. A recorded `drop` passes,
- * with a pointer to once keys. undefined: the cluster stores such messages.
- */
-export function classicRepeatsCheck(
-  healths: readonly NodeHealth[],
-  recorded: Iterable<SettingRow>,
-): Check | undefined {
-  const values = healths.flatMap(({ unrecorded }) =>
-    unrecorded ? [unrecorded.settings.find(({ key }) => key === 'classic-repeats')?.value] : [],
-  );
-  // A member without the key has applied its record. The others are still copying the log.
-  const isInherited = !values.includes(undefined) && values.includes('drop');
-  const isChosen = [...recorded].some(
-    ({ key, value }) => key === 'classic-repeats' && value === 'drop',
-  );
-  if (!isInherited && !isChosen) return undefined;
-  return checkOf('classicRepeats', isInherited ? 'warning' : 'ok', {
-    observed: worded(isInherited ? 'repeatsStillDropped' : 'repeatsDroppedByChoice'),
-    limit: worded('needsRecordedRepeats'),
-    remedy: worded('chooseRepeats'),
   });
 }
