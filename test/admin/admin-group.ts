@@ -17,6 +17,7 @@ import type { CapacityUsage } from '../../src/broker/group/core/metadata/capacit
 import type { SharedClientId } from '../../src/broker/group/messaging/pull/group-members.ts';
 import { BrokerCallFailure } from '../../src/client/broker-call-client.ts';
 import type { Clock } from '../../src/io/clock.ts';
+import { olderMemberText } from '../../src/node/broker/older-member.ts';
 import {
   ADMIN_CALLS,
   type AdminCall,
@@ -137,7 +138,7 @@ export class AdminGroup {
       replica,
       security: () => security.report(),
       featureLevelMax: this.featureLevelMax,
-      onOlderMember: (why) => void node.failures.push(new Error(why)),
+      onOlderMember: (older) => void node.failures.push(new Error(olderMemberText(older))),
       clock,
       time: this.timeOf(node, clock),
       transport: this.#transportOf(nodeId),

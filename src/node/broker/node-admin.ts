@@ -12,6 +12,7 @@ import type { RunningReplica } from '../../replica/replica-options.ts';
 import type { Logger } from '../process/logger.ts';
 import { VERSION } from '../process/version.ts';
 import type { NodePorts } from './node-ports.ts';
+import { olderMemberText } from './older-member.ts';
 import { exposureOf } from './security/node-access.ts';
 import type { Integrity } from './storage/integrity.ts';
 
@@ -51,7 +52,7 @@ export function startAdmin(
     facts,
     randomBytes,
     featureLevelMax,
-    onOlderMember,
+    onOlderMember: (older) => onOlderMember(olderMemberText(older)),
     brokerGroups: told.brokerGroups,
     mayRun: (brokerGroup) => mayRun(told.directory, brokerGroup),
     transport: network.admin,

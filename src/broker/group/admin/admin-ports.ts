@@ -59,6 +59,13 @@ export interface NodeTasks {
   rejoin(): Promise<string>;
 }
 
+/** A running member that this node must give way to, and the feature level of their group. */
+export interface OlderMember {
+  readonly nodeId: NodeId;
+  readonly version: string;
+  readonly level: number;
+}
+
 export interface AdminOptions {
   readonly replica: Replica;
   readonly clock: Clock;
@@ -87,7 +94,7 @@ export interface AdminOptions {
   /** The highest feature level that the leader activates automatically; null: the highest that all members support. */
   readonly featureLevelMax?: number | null;
   /** See MigrationOptions. */
-  readonly onOlderMember: (why: string) => void;
+  readonly onOlderMember: (older: OlderMember) => void;
   /** Default: leadership is not spread among the machines of several broker groups. */
   readonly brokerGroups?: BrokerGroups;
   /** Whether a node of this retired broker group may still run. Default: certificates are not recorded or revoked. */

@@ -14,8 +14,8 @@ import { SERVED_LEVEL_MIN } from '../../../../protocol/level-of.ts';
 import type { Membership } from '../../../../raft/membership.ts';
 import { holdsMajority } from '../../../../raft/quorum.ts';
 import { encodeCommandRecord } from '../../../../store/state/features/commands.ts';
-import { FEATURE_LEVELS } from '../../../../store/state/features/feature-levels.ts';
 import type { LeaderTime } from '../../core/leader/leader-time.ts';
+import type { OlderMember } from '../admin-ports.ts';
 import {
   MIGRATION_LEADER_POLL_MS,
   MIGRATION_POLL_MS,
@@ -24,14 +24,12 @@ import {
 } from '../limits.ts';
 import { levelAt, type SurveyOptions, surveyMembers } from '../view/survey.ts';
 
-const RELEASE_BEFORE = FEATURE_LEVELS[SERVED_LEVEL_MIN - 1]?.version;
-
 export interface MigrationOptions extends SurveyOptions {
   readonly time: LeaderTime;
   /** The level of a new group. */
   readonly finalLevel: number;
   /** Called at most once. It must end the node. */
-  readonly onOlderMember: (why: string) => void;
+  readonly onOlderMember: (older: OlderMember) => void;
 }
 
 export class Migration {
@@ -73,11 +71,11 @@ export class Migration {
   async #run(): Promise<number | null> {
     if (!this.#isDue) return null;
     const running = await this.#runningMembers();
-    const objection = await this.#objectionOf(running);
+    const older = await this.#olderAmong(running);
     if (!this.#isDue) return null;
-    if (objection !== null) {
+    if (older !== null) {
       this.close();
-      this.#options.onOlderMember(objection);
+      this.#options.onOlderMember(older);
       return null;
     }
     if (!this.#isLeading) return MIGRATION_POLL_MS;
@@ -107,8 +105,8 @@ export class Migration {
     return [...running];
   }
 
-  /** Why this node must not stay in the group; null if it may. */
-  async #objectionOf(running: readonly NodeHealth[]): Promise<string | null> {
+  /** null: this node may stay. */
+  async #olderAmong(running: readonly NodeHealth[]): Promise<OlderMember | null> {
     // A leader of the release before may stay below the served level for ever, unless its group is new.
     const isHolding = ({ featureLevelMax, state }: NodeHealth) =>
       featureLevelMax === SERVED_LEVEL_MIN && state === 'leading' && !this.#isNew;
@@ -119,7 +117,7 @@ export class Migration {
     // This node may only be behind: it replays the log of a group that has the served level.
     const levels = await Promise.all(running.map(({ nodeId }) => levelAt(nodeId, this.#options)));
     if (levels.some((level) => level === null || level >= SERVED_LEVEL_MIN)) return null;
-    return refusalText(older, Math.max(...levels.map(Number)));
+    return { nodeId: older.nodeId, version: older.version, level: Math.max(...levels.map(Number)) };
   }
 
   async #raise(running: readonly NodeHealth[]): Promise<void> {
@@ -140,14 +138,4 @@ export class Migration {
 function isQuorum(running: readonly NodeHealth[], { voters, outgoing }: Membership): boolean {
   const sets = outgoing.length === 0 ? [voters] : [voters, outgoing];
   return holdsMajority(sets, (voter) => running.some(({ nodeId }) => nodeId === voter));
-}
-
-function refusalText({ nodeId, version }: NodeHealth, level: number): string {
-  return (
-    `Member ${nodeId} runs version ${version}, and the broker group is at feature level ${level}. ` +
-    'Either stop all nodes of the broker group, and then start the new version on each. ' +
-    `Or run ${RELEASE_BEFORE} on all of them, raise the level with ` +
-    `\`mq-raft cluster features --finalize ${SERVED_LEVEL_MIN}\`, and then upgrade node by node. ` +
-    "The version that ran on this node's directory can still use it"
-  );
 }
