@@ -15,15 +15,15 @@ test('parseDay() reads a date however it is written', () => {
 
 test('parseDay() says why a text is no day', () => {
   const cases = [
-    ['03/04/2026', /2026-04-03 or 2026-03-04/],
-    ['2026-02-30', /no such day/],
-    ['2026-20-11', /no such day/],
-    ['0000-01-01', /no such day/],
-    ['2026-11-20T10:00Z', /has a time/],
-    ['20.11.26', /no year of four digits/],
-    ['2026-11', /write 2026-11-20/],
-    ['monday', /write 2026-11-20/],
-    ['', /write 2026-11-20/],
+    ['03/04/2026', /dayAmbiguous.*2026-04-03.*2026-03-04/],
+    ['2026-02-30', /noSuchDay/],
+    ['2026-20-11', /noSuchDay/],
+    ['0000-01-01', /noSuchDay/],
+    ['2026-11-20T10:00Z', /dayHasTime/],
+    ['20.11.26', /dayWithoutYear/],
+    ['2026-11', /dayUnreadable/],
+    ['monday', /dayUnreadable/],
+    ['', /dayUnreadable/],
   ] as const;
   for (const [text, want] of cases) match(JSON.stringify(parseDay(text, NOW_MS)), want, text);
 });

@@ -48,9 +48,9 @@ export function preciseTimeText(atMs: number): string {
   return `${timeText(atMs)}.${String(atMs % 1_000).padStart(3, '0')}`;
 }
 
-/** Translates a failure by its reason, or else by its wording. */
+/** Translates a failure by its reason. Text without one, such as an event of an early release, stays as it is. */
 export function failureText({ message, reason }: Worded, words: Words): string {
-  return (reason && words.reason(reason, message)) ?? words.said(message);
+  return (reason && words.reason(reason, message)) ?? message;
 }
 
 /** The error in the page's language; empty if the server gave no answer. An untranslated sentence is explained by its code. */

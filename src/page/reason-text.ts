@@ -1,7 +1,6 @@
 /** Words a failure or a phrase by its reason and values, so that the server's wording does not matter. English shows the message itself. */
 import type { FailureReason } from '../protocol/failure-reason.ts';
 import { type JOINTS, type NodeState, quotedReason, VALUE } from '../protocol/failures/reasons.ts';
-import { toChinese } from './messages/chinese.ts';
 import { WORDINGS } from './reasons/wordings.ts';
 
 /** `message` is the node's report of its progress or its settings. */
@@ -36,7 +35,7 @@ export function reasonZh(reason: FailureReason, message: string): string | null 
     isComplete &&= value !== undefined;
     if (plain !== undefined || value === undefined) return value ?? '';
     const quoted = quotedReason(reason, nested);
-    return (quoted && reasonZh(quoted, value)) ?? toChinese(value);
+    return (quoted && reasonZh(quoted, value)) ?? value;
   });
   if (!isComplete) return null;
   const { fromGroup } = values;

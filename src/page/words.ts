@@ -1,7 +1,6 @@
 /** What the page says. Each file in words/ has both languages with the same entries, or it does not compile. */
 
 import type { FailureReason } from '../protocol/failure-reason.ts';
-import { toChinese } from './messages/chinese.ts';
 import { reasonZh } from './reason-text.ts';
 import { accessEn, accessZh } from './words/access.ts';
 import { accountingEn, accountingZh } from './words/accounting.ts';
@@ -25,8 +24,6 @@ import { usersEn, usersZh } from './words/users.ts';
 export const en = {
   locale: 'en',
   otherLanguage: '中文',
-  /** A sentence that has no reason code. */
-  said: (message: string): string => message,
   /** null: the failure's message is shown instead. */
   reason: (_reason: FailureReason, _message: string): string | null => null,
   ...frameEn,
@@ -55,7 +52,6 @@ export type Words = typeof en;
 export const zh: Words = {
   locale: 'zh-CN',
   otherLanguage: 'English',
-  said: toChinese,
   reason: reasonZh,
   ...frameZh,
   ...safetyZh,

@@ -8,6 +8,7 @@ import { isTimeZone } from '../base/time-zone.ts';
 import { isArchiveUrl, NO_ARCHIVE } from './archive-url.ts';
 import { CAPACITY_MAX, DEFAULT_CAPACITIES } from './capacity.ts';
 import { areDelayLevels, DELAY_LEVEL_LIMITS, STANDARD_DELAY_LEVELS } from './delay-levels.ts';
+import { joined, verbatim, type Worded, worded } from './failures/reasons.ts';
 import {
   areIgnoredProperties,
   IGNORED_PROPERTIES_LENGTH_MAX,
@@ -62,7 +63,7 @@ export type SettingDeclaration = Words<SettingValue> &
 
 interface Syntax {
   /** Text that follows "must be" in an error message. */
-  readonly syntax: string;
+  readonly syntax: Worded;
   readonly isValid: (text: string) => boolean;
 }
 
@@ -125,7 +126,7 @@ export const CLUSTER_SETTINGS = {
     isPerTopic: true,
     isRecordedOnly: true,
     since: LEVEL_OF.ignoredProperties,
-    syntax: `none, or up to ${IGNORED_PROPERTIES_LENGTH_MAX} characters of names with commas and no blanks between them, where a name may end in *`,
+    syntax: worded('propertyNamesForm', { lengthMax: IGNORED_PROPERTIES_LENGTH_MAX }),
     isValid: areIgnoredProperties,
     help: 'user properties that may differ between sends of one ONCE_KEY, besides trace context',
     more: 'A send that differs only in these gets the first receipt, and is not stored.',
@@ -162,7 +163,7 @@ export const CLUSTER_SETTINGS = {
   'delay-levels': words({
     standard: STANDARD_DELAY_LEVELS,
     since: LEVEL_OF.delayLevels,
-    syntax: `up to ${DELAY_LEVEL_LIMITS.countMax} delays such as 30s 5m 2h 7d, separated by single spaces, each at most ten years`,
+    syntax: worded('delayLevelsForm', { countMax: DELAY_LEVEL_LIMITS.countMax }),
     isValid: areDelayLevels,
     help: 'the delay for each delay level of classic clients',
     more: "It is RocketMQ's `messageDelayLevel`. Classic retries begin at level 3, unless their consumer group has a backoff. Messages that are already waiting keep their time, and `delay-days-max` does not apply.",
@@ -228,7 +229,7 @@ export const CLUSTER_SETTINGS = {
   'name-servers': words({
     standard: 'own',
     isRecordedOnly: true,
-    syntax: 'CLUSTER=HOST:PORT/REGION,... or own',
+    syntax: worded('nameServersForm'),
     isValid: (text) => text === 'own' || parseNameServerList(text) !== null,
     help: "the name servers of all brokers, and their regions; with own, each node's `namesrv`",
     more: '`mq-raft cluster apply` sets it.',
@@ -237,7 +238,7 @@ export const CLUSTER_SETTINGS = {
   archive: words({
     standard: NO_ARCHIVE,
     isRecordedOnly: true,
-    syntax: 's3://BUCKET/PREFIX or an absolute path, without a slash at the end, or off',
+    syntax: worded('archiveUrlForm'),
     isValid: (text) => text === NO_ARCHIVE || isArchiveUrl(text),
     help: 'entries expire only after this archive has them',
     more: '`mq-raft archive run` writes it.',
@@ -246,7 +247,7 @@ export const CLUSTER_SETTINGS = {
   'time-zone': words({
     standard: 'UTC',
     isRecordedOnly: true,
-    syntax: 'UTC or a zone such as Europe/Berlin or Asia/Shanghai',
+    syntax: worded('timeZoneForm'),
     isValid: isTimeZone,
     help: "time zone of the account's business day, which runs from midnight to midnight",
     more: 'The current day ends at midnight in the new zone.',
@@ -255,7 +256,7 @@ export const CLUSTER_SETTINGS = {
   'oidc-issuer': words({
     ...OIDC,
     standard: NO_ISSUER,
-    syntax: 'the https URL of an issuer, without /.well-known/ (http only on this machine), or off',
+    syntax: worded('issuerForm'),
     isValid: isIssuer,
     help: 'the OpenID Connect provider through which people sign in',
     more: 'Whoever controls it can sign in as every user of `oidc-users`.',
@@ -264,7 +265,7 @@ export const CLUSTER_SETTINGS = {
   'oidc-client-id': words({
     ...OIDC,
     standard: 'mq-raft',
-    syntax: 'a client id, without blanks',
+    syntax: worded('clientIdForm'),
     isValid: isOidcWord,
     help: "this cluster's client id at the provider",
     more: 'Give each cluster its own, or a sign-in for one also works at the others.',
@@ -273,7 +274,7 @@ export const CLUSTER_SETTINGS = {
   'oidc-claim': words({
     ...OIDC,
     standard: 'groups',
-    syntax: 'the name of a claim, without blanks',
+    syntax: worded('claimForm'),
     isValid: isOidcWord,
     help: 'the claim of the ID token that `oidc-users` looks at',
     more: 'Dots lead into objects. Choose a claim that people cannot edit.',
@@ -282,7 +283,7 @@ export const CLUSTER_SETTINGS = {
   'oidc-users': words({
     ...OIDC,
     standard: NO_MAPPED_USERS,
-    syntax: `none, or up to ${OIDC_SETTING_LENGTH_MAX} characters of VALUE=USER with commas between them`,
+    syntax: worded('mappedUsersForm', { lengthMax: OIDC_SETTING_LENGTH_MAX }),
     isValid: (text) => parseMappedUsers(text) !== null,
     help: 'which value of the claim gives a person the rights of which user',
     more: 'The first match counts. Without one there is no access.',
@@ -343,16 +344,27 @@ export function valueOfText(key: SettingKey, text: string): SettingValue {
 
 /** @returns what is wrong, such as `must be at least 1`; null if the value is valid */
 export function valueProblem(key: SettingKey, value: unknown): string | null {
+  return wordedValueProblem(key, value)?.message ?? null;
+}
+
+export function wordedValueProblem(key: SettingKey, value: unknown): Worded | null {
   const line = declarationOf(key);
-  if (line.form === 'switch') return typeof value === 'boolean' ? null : 'must be true or false';
+  if (line.form === 'switch') {
+    const form = joined('alternatives', ['true', 'false'].map(verbatim));
+    return typeof value === 'boolean' ? null : worded('mustBe', { form });
+  }
   if (line.form === 'text')
-    return typeof value === 'string' && line.isValid(value) ? null : `must be ${line.syntax}`;
-  const ofUnit = line.unit === 'count' ? '' : ` of ${line.unit}`;
-  if (typeof value !== 'number' || !Number.isFinite(value)) return `must be a number${ofUnit}`;
-  if (line.isWhole && !Number.isInteger(value)) return `must be a whole number${ofUnit}`;
+    return typeof value === 'string' && line.isValid(value)
+      ? null
+      : worded('mustBe', { form: line.syntax });
+  const unit = line.unit === 'count' ? verbatim('') : worded('ofUnit', { unit: line.unit });
+  if (typeof value !== 'number' || !Number.isFinite(value)) return worded('mustBeNumber', { unit });
+  if (line.isWhole && !Number.isInteger(value)) return worded('mustBeWhole', { unit });
   if (value < line.min)
-    return line.min === 0 ? 'must not be negative' : `must be at least ${line.min}`;
-  return value > line.max ? `must be at most ${line.max}` : null;
+    return line.min === 0
+      ? worded('mustNotBeNegative')
+      : worded('mustBeAtLeast', { min: line.min });
+  return value > line.max ? worded('mustBeAtMost', { max: line.max }) : null;
 }
 
 /** Skips the keys of a later version. */

@@ -406,17 +406,10 @@ test('only diagnosis and the steps of a failover are decided without a time boun
     changes.filter((change) => purposeOfAdmin(change) === 'diagnosis'),
     [{ kind: 'lift' }],
   );
-  const pages = [
-    '/metrics',
-    '/api/overview',
-    '/api/topics',
-    '/api/browse',
-    '/api/search',
-    '/api/rows',
-  ];
+  const pages = ['/metrics', '/api/overview', '/api/topics', '/api/rows'];
   deepEqual(
     pages.map((path) => purposeOfPage('GET', path)),
-    ['diagnosis', 'diagnosis', 'read', 'any', 'any', 'any'],
+    ['diagnosis', 'diagnosis', 'read', 'any'],
   );
 });
 

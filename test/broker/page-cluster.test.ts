@@ -1,10 +1,7 @@
-/** The page's API for clients, the last hour, placement, users, quotas, test messages and the search by content. */
+/** The page's API for clients, the last hour, placement, users, quotas and test messages. */
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { gzipSync } from 'node:zlib';
-import { MIB } from '../../src/base/sizes.ts';
 import { TOKEN_HEADER } from '../../src/broker/front/http/api/callers.ts';
-import type { ContentStep } from '../../src/page/api-released.ts';
 import { REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
@@ -238,29 +235,5 @@ test('every new change needs the token and the same site, and refuses odd values
     ['quotaSet', { quotas: [{ scope: 'user', name: long, measure: 'connections', limit: 1 }] }],
   ] as const;
   for (const [name, order] of odd) equal((await raw(name, posted(order))).status, 400, name);
-  equal((await raw('search?topic=a')).status, 400);
-  equal((await raw('search?topic=a&text=b&cursor=g1:x:-1')).status, 400);
   equal((await raw('users', { headers: { 'x-forwarded-for': '10.0.0.1' } })).status, 403);
-});
-
-test('a search by content takes bounded steps, and finds each match once', async (t) => {
-  const other = await openBroker();
-  const { ask, broker } = await openPage(t, other);
-  const large = { body: gzipSync(Buffer.alloc(3 * MIB, 'x')), bodyEncoding: 'gzip' } as const;
-  await broker.send(...new Array(15).fill(large), { keys: ['a-needle'] });
-  await other.send(...new Array(30).fill({ body: Buffer.from('a needle') }), {});
-  await other.send({ body: gzipSync('packed needle'), bodyEncoding: 'gzip' });
-  const steps: ContentStep[] = [];
-  for (let cursor: string | null = ''; cursor !== null; cursor = steps.at(-1)?.cursor ?? null) {
-    steps.push(await ask('search', { topic: TOPIC, text: 'needle', cursor }));
-  }
-  const ids = steps.flatMap(({ messages }) => messages.map(({ message }) => message.messageId));
-  deepEqual([ids.length, new Set(ids).size, steps.length], [32, 32, 3]);
-  equal(
-    steps.reduce((sum, { readCount }) => sum + readCount, 0),
-    48,
-  );
-  ok(steps.every(({ readBytes }) => readBytes <= 35 * MIB));
-  const last = steps.at(-1);
-  deepEqual([last?.doneQueueCount, last?.silent], [last?.queueCount, SILENT]);
 });

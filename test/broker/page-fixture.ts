@@ -8,9 +8,9 @@ import { WholeCluster } from '../../src/broker/cluster/whole-cluster.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { TOKEN_HEADER } from '../../src/broker/front/http/api/callers.ts';
 import { PageApi } from '../../src/broker/front/http/api/page-api.ts';
-import type { Changes } from '../../src/page/api.ts';
-import type { ServedQuestions } from '../../src/page/api-released.ts';
-import { AdminError } from '../../src/protocol/admin/admin.ts';
+import type { Changes, ErrorBody, Questions } from '../../src/page/api.ts';
+import { failureReplyOf } from '../../src/protocol/broker-error.ts';
+import { adminError } from '../../src/protocol/failures/errors.ts';
 import { type Fixture, openBroker } from './broker-fixture.ts';
 
 export const TOKEN = 'of-this-start';
@@ -22,16 +22,16 @@ interface Told<Answer> {
 
 interface Page {
   readonly broker: Fixture;
-  ask<N extends keyof ServedQuestions>(
+  ask<N extends keyof Questions>(
     name: N,
-    asks: ServedQuestions[N]['asks'],
-  ): Promise<ServedQuestions[N]['answer']>;
+    asks: Questions[N]['asks'],
+  ): Promise<Questions[N]['answer']>;
   change<N extends keyof Changes>(
     name: N,
     order: Changes[N]['asks'],
   ): Promise<Changes[N]['answer']>;
   /** Whatever is sent. */
-  raw(path: string, init?: RequestInit): Promise<Told<{ readonly error: string }>>;
+  raw(path: string, init?: RequestInit): Promise<Told<ErrorBody>>;
 }
 
 /** @param other the broker group g2. It comes with g3, which is silent. */
@@ -52,7 +52,7 @@ function clusterOf({ broker, clock }: Fixture, other?: Fixture): WholeCluster {
         return { kind: 'answer', response };
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;
-        return { kind: 'failure', code: error.code, message: error.message };
+        return failureReplyOf(error);
       }
     },
   };
@@ -74,7 +74,7 @@ export async function openPage(t: TestContext, other?: Fixture, own?: Fixture): 
       hostNames: [],
       identity: { nodeId: 'n1', groupId: 'g1', clusterId: 'shop', version: '0' },
       status: async () => ({ groups: [], nameServers: [] }),
-      administer: () => Promise.reject(new AdminError('timeout', 'No node leads.')),
+      administer: () => Promise.reject(adminError('noMajority')),
       files: new Map(),
       bodies: broker.broker.bodies,
       audit: async () => ({ records: [], hasOlder: false, problems: [] }),
@@ -92,7 +92,7 @@ export async function openPage(t: TestContext, other?: Fixture, own?: Fixture): 
   const { port } = server.address() as AddressInfo;
   const raw: Page['raw'] = async (path, init = {}) => {
     const response = await fetch(`http://127.0.0.1:${port}/api/${path}`, init);
-    return { status: response.status, answer: (await response.json()) as { error: string } };
+    return { status: response.status, answer: (await response.json()) as ErrorBody };
   };
   const told = async (path: string, init?: RequestInit): Promise<unknown> => {
     const { answer, status } = await raw(path, init);

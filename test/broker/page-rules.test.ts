@@ -34,29 +34,23 @@ test('a user sees the messages of the topics that it may consume from, and no ot
   await broker.send({ messageId: 'M2', topic: HIDDEN, body: Buffer.from('private') });
   await broker.receive();
   for (const [path, status] of [
-    [`browse?topic=${TOPIC}`, 200],
-    [`search?topic=${TOPIC}&text=open`, 200],
     [`rows?topic=${TOPIC}`, 200],
     [`find?topic=${TOPIC}&id=M1`, 200],
     [`letters?group=${GROUP}`, 200],
     ['waiting', 200],
     ['letters?group=payroll', 403],
-    ['browse', 403],
     ['row', 403],
     ['rows', 403],
-    ['search?text=private', 403],
     ['trace?messageId=M2', 403],
-    ...['browse', 'row', 'rows', 'find', 'message', 'trace', 'search'].flatMap((name) => [
+    ...['row', 'rows', 'find', 'message', 'trace'].flatMap((name) => [
       [`${name}?id=M2&topic=${HIDDEN}`, 403] as const,
       [`${name}?id=M2&topic=${TOPIC}&topic=${HIDDEN}`, 403] as const,
     ]),
   ] as const) {
     equal((await get(path)).status, status, path);
   }
-  for (const name of ['browse', 'rows']) {
-    const twice = await get(`${name}?topic=${HIDDEN}&topic=${TOPIC}`);
-    deepEqual(JSON.stringify(twice).match(/open|private/g), ['open']);
-  }
+  const twice = await get(`rows?topic=${HIDDEN}&topic=${TOPIC}`);
+  deepEqual(JSON.stringify(twice).match(/open|private/g), ['open']);
 });
 
 test('a look-up in all topics finds what the user may read behind what it may not', async (t) => {

@@ -34,6 +34,11 @@ function namesIn(text: string): readonly string[] {
   return [...new Set([...text.matchAll(/[{<](\w+)[}>]/g)].map(([, name = '']) => name))].sort();
 }
 
+/** The mark tells whether a value is translated, and only `<value>` makes the compiler demand a reason. */
+function marksIn(text: string): readonly string[] {
+  return [...new Set(text.match(/\{\w+\}|<\w+>/g))].sort();
+}
+
 /** Each value is its name in capitals. */
 function wordedSample(code: Code) {
   const values = namesIn(templateOf(code)).map((name) => [name, name.toUpperCase()]);
@@ -60,7 +65,7 @@ test('every failure that the page can show has a reason', () => {
 
 test('a reason is declared once, and its Chinese has the same values', () => {
   equal([ACCESS, CALLS, OPERATIONS, SENDS, TOPICS].flatMap(Object.keys).length, CODES.length);
-  for (const code of CODES) deepEqual(namesIn(WORDINGS[code]), namesIn(REASONS[code][1]), code);
+  for (const code of CODES) deepEqual(marksIn(WORDINGS[code]), marksIn(REASONS[code][1]), code);
 });
 
 test('rewording a message does not change the Chinese', () => {
@@ -83,16 +88,6 @@ test('a quoted failure is worded by its own reason, also after forwarding', () =
   match(errorText(errorOfFailure(reply), zh), /^目录没有应答.*：用户“shop”已禁用或不存在。$/);
 });
 
-test('the failures of 0.3.0, which have no reason, read as those with one', () => {
-  const lines = readFileSync('test/page/released-failures.txt', 'utf8').trimEnd().split('\n');
-  const differing = lines.filter((line) => {
-    const [name, message = ''] = line.split('\t');
-    const sample = sampleOf(name as Declared);
-    return errorText({ code: sample.code, message }, zh) !== errorText(sample, zh);
-  });
-  deepEqual(differing, [], 'add them to src/page/messages/former-wordings.ts');
-});
-
 test("a user's text stays whole, even if it has the words of the message", () => {
   const name = 'a" has 1 characters; the limit is 2. Shorten it.';
   match(errorText(thrownBy(checkTopicName, name), zh), /^主题名称“a.*Shorten it\.”含有/);
@@ -113,6 +108,11 @@ test('a reason that is unknown or lacks a value falls back to the message', () =
   }
 });
 
+test('text without a reason is shown as it is', () => {
+  const { message } = worded('userDisabled', { user: 'shop' });
+  equal(failureText({ message }, zh), message);
+});
+
 const PHRASE_CODES = Object.keys(PHRASES) as (keyof typeof PHRASES)[];
 
 function sourcesIn(folder: string): readonly string[] {
@@ -129,12 +129,11 @@ test('a phrase is declared once, and its Chinese has the same values', () => {
     new Set([...CODES, ...PHRASE_CODES, ...Object.keys(JOINTS)]).size,
     CODES.length + declared.length + Object.keys(JOINTS).length,
   );
-  const marksIn = (text: string) => [...new Set(text.match(/\{\w+\}|<\w+>/g))].sort();
   for (const code of PHRASE_CODES) deepEqual(marksIn(WORDINGS[code]), marksIn(PHRASES[code]), code);
 });
 
 test('every phrase is used', () => {
-  const source = ['broker', 'client', 'node', 'protocol', 'replica', 'store']
+  const source = ['base', 'broker', 'client', 'node', 'protocol', 'replica', 'store']
     .flatMap((layer) => sourcesIn(`src/${layer}`))
     .join();
   deepEqual(
@@ -148,13 +147,4 @@ test('a list is worded part by part, and a name in it stays a name', () => {
   const said = worded('afterwards', { survival: joined('clauses', parts) });
   equal(failureText(said, en), 'afterwards: nobody; Other words.');
   equal(failureText(said, zh), '变更后：nobody；无');
-});
-
-test('the phrases of 0.3.0, which have no reason, read as those with one', () => {
-  const lines = readFileSync('test/page/released-phrases.txt', 'utf8').trimEnd().split('\n');
-  const differing = lines.filter((line) => {
-    const [name, message = ''] = line.split('\t');
-    return failureText({ message }, zh) !== failureText(wordedSample(name as Code), zh);
-  });
-  deepEqual(differing, [], 'add them to src/page/messages/former-wordings.ts');
 });

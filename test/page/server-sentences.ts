@@ -22,11 +22,12 @@ const SOURCES = {
 const FAILING = {
   'src/broker/group/': `topology/catalogue/catalogue.ts topology/catalogue/changes.ts topology/catalogue/copy.ts topology/catalogue/scoped-changes.ts
     topology/spans/handlers.ts core/leader/ admin/message-trace/ core/messages/queues.ts messaging/produce/earlier-stores.ts
-    messaging/produce/send-message.ts topology/spans/fixed-reset.ts topology/spans/span-states.ts core/standby/ admin/questions.ts`,
+    messaging/produce/send-message.ts topology/spans/fixed-reset.ts topology/spans/span-states.ts core/standby/ admin/questions.ts
+    admin/settings/ messaging/query/`,
   'src/broker/cluster/':
     'fixed-views.ts leader-calls.ts placement.ts rule-versions.ts send-batcher.ts send-call.ts span-chains.ts',
   'src/broker/common/':
-    'broker-api.ts broker-groups.ts held-bodies.ts quota-meters.ts request-bounds.ts slices.ts',
+    'broker-api.ts broker-groups.ts held-bodies.ts parse-sql-filter.ts quota-meters.ts request-bounds.ts slices.ts',
   'src/client/': 'attempt.ts',
   'src/node/broker/': 'expander.ts ports/open-page.ts',
 };
@@ -38,8 +39,8 @@ function pathsOf(sources: Readonly<Record<string, string>>): readonly string[] {
       return name.endsWith('/') ? readdirSync(path).map((file) => path + file) : [path];
     }),
   );
-  // A joining node's refusal goes to its log.
-  return paths.filter((each) => /(?<!\.test|join-handler)\.ts$/.test(each));
+  // A joining node's refusal goes to its log, and so does the reason why a node does not migrate.
+  return paths.filter((each) => /(?<!\.test|join-handler|migration)\.ts$/.test(each));
 }
 
 /** Errors that are made without a reason, although the page can show them. */

@@ -9,7 +9,7 @@ export function parseSqlFilter(sql: string): SqlExpression {
     return parseSqlExpression(sql);
   } catch (error) {
     if (!(error instanceof SqlFilterError)) throw error;
-    throw new BrokerError('illegalFilter', error.message, { cause: error });
+    throw new BrokerError('illegalFilter', error.message, { cause: error, reason: error.reason });
   }
 }
 

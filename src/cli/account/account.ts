@@ -18,6 +18,7 @@ import {
 import { type TopicDay, todayOf, topicDaysOf } from '../../client/day-accounts.ts';
 import { NO_ARCHIVE } from '../../protocol/archive-url.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
+import { wordedWith } from '../../protocol/failures/reasons.ts';
 import { ACCOUNT_LIMITS, dayOf, isOfEveryGroup } from '../../protocol/requests/account.ts';
 import {
   archiveUrlOf,
@@ -180,7 +181,11 @@ async function dayOfOption(
     text,
     isRelativeDay(text) ? DAY_MS * (await todayOf(await sourceOf(invocation, brokerGroup))) : nowMs,
   );
-  if ('why' in parsed) throw usageError(`--day '${printable(text)}' is not a day`, parsed.why);
+  if ('why' in parsed)
+    throw usageError(
+      `--day '${printable(text)}' is not a day`,
+      wordedWith(parsed.why, parsed.values).message,
+    );
   return dayOf(parsed.startMs);
 }
 

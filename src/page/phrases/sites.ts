@@ -56,8 +56,6 @@ export const sitesZh: Readonly<Record<keyof typeof SITES, string>> = {
   settingsSay: '其设置为 <location>',
   needsRecordedLocation: '<location>，与记录一致',
   correctLocation: '请修正其设置，或执行：mq-raft site locate {nodeId} {flags}',
-  needsLevelForSites: '灾备节点或位置需要级别 {level}',
-  upgradeAllFirst: '请先升级所有成员；见 `mq-raft features`',
   siteNameInvalid: '名称为空、过长或含非法字符',
   chooseOtherName: '请换一个名称',
   votesIn: '{nodeId} 是 {region} 的投票成员',

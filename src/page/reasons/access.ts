@@ -32,7 +32,6 @@ export const accessZh: Readonly<Record<keyof typeof ACCESS, string>> = {
   groupQuotaOnSends: '消费者组不发送消息。请为用户或主题设置 {measure}。',
   userExists: '用户 {user} 已存在。',
   usersHidden: '只有超级用户，或在 Broker 所在的机器上，才能查看用户。',
-  searchTextEmpty: '请输入要搜索的内容。',
   messageGone: '消息 {messageId} 已不在存储中。',
   searchesBusy: '该节点正在执行其他搜索。请重试。',
   notWholeNumber: '“{text}”不是整数。',
@@ -90,5 +89,5 @@ export const accessZh: Readonly<Record<keyof typeof ACCESS, string>> = {
   noSuchQuestion: '不存在查询 {name}',
   noSuchChange: '不存在变更 {name}',
   changeNotObject: '变更须是 JSON 对象',
-  formInvalid: '请求的字段无效：{problems}',
+  formInvalid: '请求无效：<problems>。',
 };

@@ -2,7 +2,7 @@
 import type { CALLS } from '../../protocol/failures/calls.ts';
 
 export const callsZh: Readonly<Record<keyof typeof CALLS, string>> = {
-  unstorable: '无法存储 <command>：<why>。',
+  unstorable: '无法存储 {command}：{why}。',
   logBusy: '日志中未提交的字节数已达上限。请降低发送速度，或稍后重试。',
   entryTooLarge: '该请求需要 {sizeBytes} 字节的日志，超过单个条目的容量。请分批发送。',
   groupSilent:
@@ -22,7 +22,7 @@ export const callsZh: Readonly<Record<keyof typeof CALLS, string>> = {
   featureLevel: '该组尚未提升功能级别。`mq-raft cluster features` 会列出仍在运行旧版本的节点。',
   secondSiteMissing: '缺少第二个站点，无法提交：<why>',
   leaderTooOld: '节点“{leader}”是 Leader，但其 mq-raft 版本不支持“{request}”。请升级该节点。',
-  noNodesKnown: '没有找到节点：<why>',
+  noNodesKnown: '没有找到节点：{why}',
   outcomeUnknown: '{request}：没有得到应答，无法确定是否已生效：请先查看再重试。',
   noAnswer: '尝试 {attemptCount} 次后，{request} 仍未在 {timeoutMs} 毫秒内得到应答',
   attemptsFailed:

@@ -17,13 +17,13 @@ export const operationsZh: Readonly<Record<keyof typeof OPERATIONS, string>> = {
   membershipUncommitted:
     '配置 #{index} 未在 {timeoutMs} 毫秒内提交，结果未知：请检查成员，然后重新发起请求。',
   transferTimedOut: '{nodeId} 未在一个选举超时内接任，本节点仍是 Leader。请重试，或选择其他节点。',
-  transferRefused: '目前无法将 Leader 移交给 {nodeId}：<why>。请重试。',
+  transferRefused: '目前无法将 Leader 移交给 {nodeId}：{why}。请重试。',
   unexpectedAnswer: '该组对 {request} 的应答是 {answer}',
   regionName: '地域名称须为 1 至 64 个字母、数字、“_”或“-”。',
   noLeaderInTerm: '任期 {term} 没有 Leader。',
   joinByProcess: '新进程须自行请求加入。',
   snapshotsOff: '该节点保留完整日志，不生成快照。',
-  snapshotFailed: '未能生成快照：<why>。',
+  snapshotFailed: '未能生成快照：{why}。',
   scrubbingOff: '该节点的设置已关闭日志校验。',
   notAmongMembers: '{nodeId} 不是该组的成员：成员为 {members}。',
   adminCallsBusy: '已有 {count} 个管理请求正在处理。请重试。',
@@ -54,4 +54,7 @@ export const operationsZh: Readonly<Record<keyof typeof OPERATIONS, string>> = {
     '主题“{topic}”的删除尚未完成：Broker 组 {brokerGroup} 还没有确认，它在确认之前以该名称存储的消息也会被删除。<why>',
   settingNotScoped:
     '该请求只针对一个 Broker 组，而 {key} 在所有组中只有一个取值。要在所有组中修改，请执行：mq-raft cluster settings set {key} {value}',
+  noSuchSetting: '“{key}”不是集群设置。',
+  settingNotPerTopic: '{key} 对所有主题只有一个取值。',
+  settingValue: '“{value}”无效，{key} <problem>。',
 };

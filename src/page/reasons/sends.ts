@@ -19,7 +19,7 @@ export const sendsZh: Readonly<Record<keyof typeof SENDS, string>> = {
   mixedLiteTopics: '本次发送包含多个轻量主题的消息，或部分消息没有轻量主题。请分别发送。',
   bodyAboveSetting:
     '消息体有 {sizeBytes} 字节，上限为 {sizeBytesMax}（设置 body-size-bytes-max）。请将大内容存放在别处，只发送引用。',
-  propertiesUnfit: '该消息含有 <problem>。',
+  propertiesUnfit: '该消息含有 {problem}。',
   orderedAndDelayed: '消息不能同时有顺序组和投递时间。请去掉其中一个。',
   clientText: '生产者组或应答地址“{text}”含有控制字符，或超过 {sizeBytesMax} 字节。',
   bodyAboveLimit:

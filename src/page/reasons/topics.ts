@@ -85,4 +85,7 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
   otherMessageAt: '日志的 {physicalOffset} 处是另一条消息。该偏移量来自还原或恢复之前。',
   issuerGone: '该消息来自 Broker 组 {brokerGroup}，该组已退役或已被宣告丢失。',
   fixedTopicNotHere: '该 Broker 组没有固定主题“{topic}”。',
+  sqlWrong: 'SQL 过滤条件的第 {position} 个字符有误，“{shown}”。此处应为：<expected>。',
+  sqlTooLong: 'SQL 过滤条件有 {length} 个字符，上限为 {lengthMax}。',
+  topicChangedMeanwhile: '主题“{topic}”在请求期间发生了变化。请重试。',
 };

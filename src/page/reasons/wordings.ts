@@ -7,10 +7,12 @@ import type { Code } from '../../protocol/failures/reasons.ts';
 import { archiveZh } from '../phrases/archive.ts';
 import { changesZh } from '../phrases/changes.ts';
 import { healthZh } from '../phrases/health.ts';
+import { inputZh } from '../phrases/input.ts';
 import { plansZh } from '../phrases/plans.ts';
 import { retentionZh } from '../phrases/retention.ts';
 import { silenceZh } from '../phrases/silence.ts';
 import { sitesZh } from '../phrases/sites.ts';
+import { sqlZh } from '../phrases/sql.ts';
 import { votersZh } from '../phrases/voters.ts';
 import { wordsZh } from '../phrases/words.ts';
 import { accessZh } from './access.ts';
@@ -27,6 +29,8 @@ export const WORDINGS: Readonly<Record<Code, string>> = {
   ...topicsZh,
   ...changesZh,
   ...healthZh,
+  ...sqlZh,
+  ...inputZh,
   ...plansZh,
   ...retentionZh,
   ...silenceZh,

@@ -39,8 +39,7 @@ export function Attention({
   const live = useAnswer('outlook', topic === undefined ? {} : { topic }, PERIOD_MS);
   const isLeaderless =
     brokerGroups.length > 0 && brokerGroups.every(({ leader }) => leader === null);
-  // During an upgrade, an older leader has no outlook.
-  const isFailed = !isLeaderless && live.error !== null && live.error.code !== 'unsupported';
+  const isFailed = !isLeaderless && live.error !== null;
   const items = [
     ...machineItems(machines, words),
     ...brokerGroupItems(brokerGroups, machines, words),

@@ -41,7 +41,7 @@ export const ACCESS = {
   ruleCluster: ['badRequest', 'This is the cluster "{cluster}". Write * or its name.'],
   rulePattern: [
     'badRequest',
-    '"{pattern}" is not a valid {resource} name. Write a name, a prefix such as pay*, or * for all.',
+    '"{pattern}" is not a valid <resource> name. Write a name, a prefix such as pay*, or * for all.',
   ],
   denialOfReservedTopic: [
     'badRequest',
@@ -70,7 +70,6 @@ export const ACCESS = {
   ],
   userExists: ['badRequest', 'User {user} exists already.'],
   usersHidden: ['forbidden', "Users are shown to super users, and on the broker's machine."],
-  searchTextEmpty: ['badRequest', 'Give a text to search for.'],
   messageGone: ['badRequest', 'Message {messageId} is no longer stored.'],
   searchesBusy: ['busy', 'Other searches are running on this node. Try again.'],
   notWholeNumber: ['badRequest', '"{text}" is not an integer.'],
@@ -120,14 +119,14 @@ export const ACCESS = {
   auditUnreadable: ['internal', 'Cannot read the audit trail: {why}'],
   quotaConnections: [
     'quotaExceeded',
-    'Quota exceeded: {scope} "{name}" is limited to {limit} connections per node. Retry when one has closed.',
+    'Quota exceeded: <scope> "{name}" is limited to {limit} connections per node. Retry when one has closed.',
   ],
   quotaRate: [
     'quotaExceeded',
-    'Quota exceeded: {scope} "{name}" is limited to {limit} {measure} per second. Retry in {waitMs} ms.',
+    'Quota exceeded: <scope> "{name}" is limited to {limit} {measure} per second. Retry in {waitMs} ms.',
   ],
   /** The users and rules that the request met are outdated, or not known to be current. Nothing was done. */
-  staleRules: ['timeout', '{why}'],
+  staleRules: ['timeout', '<why>'],
   nodeNotCurrent: [
     'timeout',
     'This node is catching up or has no leader, so it does not know that its users and rules are current. Try again, or ask another node.',
@@ -136,7 +135,7 @@ export const ACCESS = {
     'timeout',
     'The catalogue does not answer, so this broker group does not know that its users and rules are current. Try again; if its broker group is gone for good, see `mq-raft cluster declare-lost`.',
   ],
-  refusedByStaleRules: ['timeout', '{doubt} According to its copy: {refusal}'],
+  refusedByStaleRules: ['timeout', '<doubt> According to its copy: <refusal>'],
   rightsChanged: [
     'timeout',
     'The rights of user "{user}" have changed since the request was authorized. Try again.',
@@ -166,19 +165,19 @@ export const ACCESS = {
   ],
   remoteAdministrationUnidentified: [
     'forbidden',
-    "Administration from {from} is refused: run it on the broker's machine, add the address to the broker's admin-from setting, or use access control (docs/access.md). {why}",
+    "Administration from {from} is refused: run it on the broker's machine, add the address to the broker's admin-from setting, or use access control (docs/access.md). <why>",
   ],
   deniedOnCluster: [
     'forbidden',
-    'User "{user}" may not {actions} on the cluster. Why: mq-raft acl explain --user {user} --cluster --action {action}',
+    'User "{user}" may not <actions> on the cluster. Why: mq-raft acl explain --user {user} --cluster --action {action}',
   ],
   deniedOnTopic: [
     'forbidden',
-    'User "{user}" may not {actions} on topic "{name}". Why: mq-raft acl explain --user {user} --topic {name} --action {action}',
+    'User "{user}" may not <actions> on topic "{name}". Why: mq-raft acl explain --user {user} --topic {name} --action {action}',
   ],
   deniedOnGroup: [
     'forbidden',
-    'User "{user}" may not {actions} on consumer group "{name}". Why: mq-raft acl explain --user {user} --group {name} --action {action}',
+    'User "{user}" may not <actions> on consumer group "{name}". Why: mq-raft acl explain --user {user} --group {name} --action {action}',
   ],
   pageHostUnknown: [
     'forbidden',
@@ -193,5 +192,5 @@ export const ACCESS = {
   noSuchQuestion: ['badRequest', 'Unknown query {name}'],
   noSuchChange: ['badRequest', 'Unknown change {name}'],
   changeNotObject: ['badRequest', 'The request body must be a JSON object'],
-  formInvalid: ['badRequest', '{problems}'],
+  formInvalid: ['badRequest', 'The request is not valid: <problems>.'],
 } as const;

@@ -11,7 +11,7 @@ export const CALLS = {
   ],
   groupSilent: [
     'timeout',
-    'Broker group {brokerGroup} does not answer (if it is gone for good, see `mq-raft cluster declare-lost`): {why}',
+    'Broker group {brokerGroup} does not answer (if it is gone for good, see `mq-raft cluster declare-lost`): <why>',
   ],
   messageDamaged: [
     'internal',
@@ -35,13 +35,13 @@ export const CALLS = {
   leaderless: ['timeout', 'The broker group has no leader.'],
   leaderDiskFull: [
     'diskFull',
-    'The disk of the leader is full: {freeBytes} of {totalBytes} bytes are free, and the last {reserveBytes} are kept for acknowledgements and the log itself. Nothing was stored. Free space on its disk, or make it larger; sends resume within a second, without a restart.{explanation}',
+    'The disk of the leader is full: {freeBytes} of {totalBytes} bytes are free, and the last {reserveBytes} are kept for acknowledgements and the log itself. Nothing was stored. Free space on its disk, or make it larger; sends resume within a second, without a restart.<explanation>',
   ],
   featureLevel: [
     'unsupported',
     'Not yet available: the broker group has not raised its feature level. `mq-raft cluster features` names the nodes that need an upgrade.',
   ],
-  secondSiteMissing: ['busy', '{why}'],
+  secondSiteMissing: ['busy', '<why>'],
   leaderTooOld: [
     'unsupported',
     'Node "{leader}" leads, and its version of mq-raft does not know "{request}". Upgrade that node.',
@@ -58,15 +58,15 @@ export const CALLS = {
   /** If none of the attempts timed out, this failure and the next take the class of their attempts. */
   attemptsFailed: [
     'timeout',
-    'No answer to {request} within {timeoutMs} ms after {attemptCount} attempts; {attempts}',
+    'No answer to {request} within {timeoutMs} ms after {attemptCount} attempts; <attempts>',
   ],
-  adminAttemptsFailed: ['timeout', 'No answer within {timeoutMs} ms; {attempts}'],
+  adminAttemptsFailed: ['timeout', 'No answer within {timeoutMs} ms; <attempts>'],
   nodeRemoved: ['timeout', 'This node was removed from its broker group. Try another node.'],
   leaderWaitersMax: [
     'busy',
     'The broker group has no leader and {count} calls wait for one; the limit is {countMax}. Try again in a moment.',
   ],
-  secondSiteLost: ['timeout', '{why}'],
+  secondSiteLost: ['timeout', '<why>'],
   wrongAnswer: ['internal', 'The leader answered {answer} to {request}.'],
   groupUnreachable: ['timeout', 'This node cannot reach broker group {brokerGroup} yet.'],
   numberOutOfRange: ['badRequest', 'A number of the request is negative or too large ({given}).'],

@@ -1,6 +1,6 @@
 /** Failures of changes of a broker group. reasons.ts explains the form. */
 export const OPERATIONS = {
-  sitePolicy: ['badRequest', 'Cannot set this policy: {problem}.'],
+  sitePolicy: ['badRequest', 'Cannot set this policy: <problem>.'],
   siteName: ['badRequest', 'Name a region or a zone, with 1 to 64 of A-Z a-z 0-9 _ -.'],
   restartByClient: [
     'badRequest',
@@ -16,7 +16,7 @@ export const OPERATIONS = {
   nodeCount: ['badRequest', '{change} names {count} nodes; 1 to {countMax} are needed.'],
   notMember: ['badRequest', '{nodeId} is not a member of this broker group.'],
   otherAnswer: ['internal', '{nodeId} sent an unexpected response.'],
-  workUnknown: ['timeout', '{why}. Whether it has begun is unknown.'],
+  workUnknown: ['timeout', '<why>. Whether it has begun is unknown.'],
   siteChangeUncommitted: [
     'timeout',
     'Config #{index} was not committed within {timeoutMs} ms. Whether it will be is unknown: repeat the request.',
@@ -48,14 +48,14 @@ export const OPERATIONS = {
   ],
   noMajority: ['timeout', 'The broker group has no leader: no majority answers.'],
   leaderSilent: ['timeout', '{leader} did not answer.'],
-  questionTimedOut: ['timeout', '{why} Use a stale read to see what one node knows.'],
+  questionTimedOut: ['timeout', '<why> Use a stale read to see what one node knows.'],
   changeTimedOut: [
     'timeout',
-    '{why} Whether anything was changed is unknown: repeat the request to resume it.',
+    '<why> Whether anything was changed is unknown: repeat the request to resume it.',
   ],
   noCatalogueToServe: [
     'busy',
-    'Broker group {brokerGroup} {cause}, and cannot serve the catalogue until you run: {command} --broker-group {brokerGroup}',
+    'Broker group {brokerGroup} <cause>, and cannot serve the catalogue until you run: {command} --broker-group {brokerGroup}',
   ],
   twoCatalogues: [
     'forbidden',
@@ -63,7 +63,7 @@ export const OPERATIONS = {
   ],
   awaitsCatalogue: [
     'busy',
-    'Broker group {brokerGroup} {cause}, and stores nothing until it has the present catalogue. Run: {command}',
+    'Broker group {brokerGroup} <cause>, and stores nothing until it has the present catalogue. Run: {command}',
   ],
   noOtherBrokerGroup: ['badRequest', 'There is no other broker group {brokerGroup}.'],
   catalogueIncomplete: [
@@ -72,9 +72,9 @@ export const OPERATIONS = {
   ],
   catalogueCopyFailing: [
     'busy',
-    'Broker group {brokerGroup} is new, and serves once it has the catalogue from {home}. {why}',
+    'Broker group {brokerGroup} is new, and serves once it has the catalogue from {home}. <why>',
   ],
-  noCatalogueYet: ['busy', 'The cluster has no catalogue yet: {why}.'],
+  noCatalogueYet: ['busy', 'The cluster has no catalogue yet: <why>.'],
   awaitsRejoin: ['busy', 'This broker group <cause>, and waits for `{command}`.'],
   catalogueNotJoined: ['busy', 'Broker group {brokerGroup} has not joined a catalogue yet.'],
   catalogueLost: [
@@ -94,4 +94,7 @@ export const OPERATIONS = {
     'forbidden',
     'The request is for one broker group, and {key} has one value in all of them. To change it in all, run: mq-raft cluster settings set {key} {value}',
   ],
+  noSuchSetting: ['badRequest', '"{key}" is not a cluster setting.'],
+  settingNotPerTopic: ['badRequest', '{key} has one value for all topics.'],
+  settingValue: ['badRequest', '{key} <problem>, not "{value}".'],
 } as const;

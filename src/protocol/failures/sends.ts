@@ -2,7 +2,7 @@
 export const SENDS = {
   transactionDecided: [
     'invalidTransaction',
-    'The transaction of message {messageId} was {outcome} before: the first decision stands, and this {decision} changes nothing.',
+    'The transaction of message {messageId} was <outcome> before: the first decision stands, and this <decision> changes nothing.',
   ],
   noSuchMessageType: ['badRequest', 'Unknown message type {type}.'],
   messageTypeRefused: [
@@ -145,7 +145,7 @@ export const SENDS = {
   ],
   orderHomeUnknown: [
     'timeout',
-    'It is unknown which broker group has the ordered messages of topic "{topic}". Nothing was stored. Try again when {condition}.',
+    'It is unknown which broker group has the ordered messages of topic "{topic}". Nothing was stored. Try again when <condition>.',
   ],
   topicDeletedMeanwhile: ['topicNotFound', 'Topic "{topic}" was deleted.'],
   sendOvertaken: [
@@ -162,7 +162,7 @@ export const SENDS = {
   ],
   ownerRefused: [
     'timeout',
-    'The owner of queue {queueId} of topic "{topic}" did not take the send in time. Whether it is stored is unknown; repeat it with the same message id. The last answer: {refusal}',
+    'The owner of queue {queueId} of topic "{topic}" did not take the send in time. Whether it is stored is unknown; repeat it with the same message id. The last answer: <refusal>',
   ],
   outcomeCount: ['internal', 'The leader gave {count} outcomes to {sendCount} sends.'],
   heldBytesMax: [
@@ -175,7 +175,7 @@ export const SENDS = {
   ],
   earlierStoreSilent: [
     'timeout',
-    'Broker group {brokerGroup} stored this topic until recently and has not confirmed whether it has the message already. Repeat the send with the same message id. ({why})',
+    'Broker group {brokerGroup} stored this topic until recently and has not confirmed whether it has the message already. Repeat the send with the same message id. (<why>)',
   ],
   onceKeyMissing: [
     'illegalKey',

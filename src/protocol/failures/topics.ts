@@ -111,7 +111,7 @@ export const TOPICS = {
     'forbidden',
     'Topic "{topic}" exists and is not fixed. Make it fixed with: mq-raft topic move {topic} --fixed --to GROUP',
   ],
-  notADay: ['badRequest', '"{day}" is not a day: {why}.'],
+  notADay: ['badRequest', '"{day}" is not a day: <why>.'],
   topicExists: ['badRequest', 'Topic {topic} exists already.'],
   liteStoreTopic: [
     'illegalTopic',
@@ -160,7 +160,7 @@ export const TOPICS = {
     'busy',
     'Queues of topic "{topic}" are moving to another broker group. Try again in a moment.',
   ],
-  spanSilent: ['timeout', 'Broker group {brokerGroup} has a part of topic "{topic}": {why}'],
+  spanSilent: ['timeout', 'Broker group {brokerGroup} has a part of topic "{topic}": <why>'],
   topicNameSize: ['illegalTopic', 'No topic can have a name of {sizeBytes} bytes. Shorten it.'],
   groupNameSize: [
     'illegalGroup',
@@ -179,7 +179,7 @@ export const TOPICS = {
   /** This failure takes the class of `why`, unless that class is `topicNotFound`. */
   resetNeedsGroup: [
     'busy',
-    'The reset needs broker group {brokerGroup}, which has messages of the queue: {why}',
+    'The reset needs broker group {brokerGroup}, which has messages of the queue: <why>',
   ],
   noMessageAt: [
     'badRequest',
@@ -194,4 +194,10 @@ export const TOPICS = {
     'The message is from broker group {brokerGroup}, which has retired or was declared lost.',
   ],
   fixedTopicNotHere: ['topicNotFound', 'This broker group has no such fixed topic "{topic}".'],
+  sqlWrong: [
+    'illegalFilter',
+    'The SQL filter is wrong at character {position}, "{shown}": <expected> is expected there.',
+  ],
+  sqlTooLong: ['illegalFilter', 'The SQL filter has {length} characters; the limit is {lengthMax}'],
+  topicChangedMeanwhile: ['busy', 'Topic "{topic}" has changed during this request. Try again.'],
 } as const;

@@ -6,10 +6,12 @@
 import { ARCHIVE } from './archive.ts';
 import { CHANGES } from './changes.ts';
 import { HEALTH } from './health.ts';
+import { INPUT } from './input.ts';
 import { PLANS } from './plans.ts';
 import { RETENTION } from './retention.ts';
 import { SILENCE } from './silence.ts';
 import { SITES } from './sites.ts';
+import { SQL } from './sql.ts';
 import { VOTERS } from './voters.ts';
 import { WORDS } from './words.ts';
 
@@ -17,6 +19,8 @@ export const PHRASES = {
   ...ARCHIVE,
   ...CHANGES,
   ...HEALTH,
+  ...SQL,
+  ...INPUT,
   ...PLANS,
   ...RETENTION,
   ...SILENCE,

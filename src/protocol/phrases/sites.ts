@@ -56,8 +56,6 @@ export const SITES = {
   settingsSay: 'its settings say <location>',
   needsRecordedLocation: '<location>, as recorded',
   correctLocation: 'correct its settings, or: mq-raft site locate {nodeId} {flags}',
-  needsLevelForSites: 'level {level}, for a standby or a location',
-  upgradeAllFirst: 'upgrade all members first; see `mq-raft features`',
   siteNameInvalid: 'a name is empty, too long or has invalid characters',
   chooseOtherName: 'choose another name',
   votesIn: '{nodeId} votes in {region}',

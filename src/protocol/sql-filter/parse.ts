@@ -12,6 +12,7 @@
  * Filters that RocketMQ accepts but misreads are refused: it reads `NOT a = 1` as `(NOT a) = 1`, finds a
  * property alone never true, and ignores whatever follows a condition.
  */
+import { joined, verbatim, type Worded, worded } from '../failures/reasons.ts';
 import type { OrderSign, SqlExpression, TextTest } from './expression.ts';
 import { SQL_FILTER_LIMITS as LIMITS } from './limits.ts';
 import { type Place, SqlFilterError } from './sql-filter-error.ts';
@@ -26,7 +27,7 @@ interface Part extends Place {
 export function parseSqlExpression(source: string): SqlExpression {
   if (source.length > LIMITS.lengthMax) {
     throw new SqlFilterError(
-      `The SQL filter has ${source.length} characters; the limit is ${LIMITS.lengthMax}`,
+      worded('sqlTooLong', { length: source.length, lengthMax: LIMITS.lengthMax }),
     );
   }
   return new Parser(source).parse();
@@ -47,7 +48,7 @@ class Parser {
 
   parse(): SqlExpression {
     const filter = this.#condition(this.#joined('OR'));
-    if (!this.#take('')) this.#fail(this.#token, 'AND, OR or the end');
+    if (!this.#take('')) this.#fail(this.#token, worded('sqlJointOrEnd'));
     return filter;
   }
 
@@ -67,7 +68,7 @@ class Parser {
     const operand = this.#within(() => (this.#isNext('NOT') ? this.#single() : this.#operand()));
     const { kind } = operand.expression;
     const isValue = kind === 'property' || this.#relationSign() !== null;
-    if (isValue) this.#fail(operand, 'a condition in parentheses, NOT (...),');
+    if (isValue) this.#fail(operand, worded('sqlNegatable'));
     return this.#partFrom(at, { kind: 'not', operand: this.#condition(operand) });
   }
 
@@ -78,7 +79,7 @@ class Parser {
     this.#next++;
     this.#comparisonCount++;
     if (this.#comparisonCount > LIMITS.comparisonsMax) {
-      this.#fail(left, `the end after at most ${LIMITS.comparisonsMax} comparisons`);
+      this.#fail(left, worded('sqlComparisonsMax', { countMax: LIMITS.comparisonsMax }));
     }
     if (sign === 'IS') return this.#partFrom(left.at, this.#isNull(left));
     if (sign === 'NOT') return this.#partFrom(left.at, this.#negated(left));
@@ -92,14 +93,14 @@ class Parser {
 
   #isNull(left: Part): SqlExpression {
     const isNegated = this.#take('NOT');
-    this.#expect('NULL', isNegated ? 'NULL' : 'NULL or NOT NULL');
+    this.#expect('NULL', oneOf(isNegated ? ['NULL'] : ['NULL', 'NOT NULL']));
     const isNull = { kind: 'isNull', operand: left.expression } as const;
     return isNegated ? { kind: 'not', operand: isNull } : isNull;
   }
 
   #negated(left: Part): SqlExpression {
     const sign = this.#relationSign();
-    if (sign === null || !NEGATABLE.has(sign)) this.#fail(this.#token, [...NEGATABLE].join(' or '));
+    if (sign === null || !NEGATABLE.has(sign)) this.#fail(this.#token, oneOf([...NEGATABLE]));
     this.#next++;
     const relation = this.#relation(sign, left);
     return relation.kind === 'text'
@@ -130,13 +131,10 @@ class Parser {
     const right = this.#operand();
     const types = [left, right].map(({ expression }) => typeOf(expression));
     for (const [at, part] of [left, right].entries()) {
-      if (types[at] === 'null') this.#fail(part, 'a value (IS NULL finds what is missing)');
+      if (types[at] === 'null') this.#fail(part, worded('sqlNotNull'));
     }
     if (types.includes('boolean') && types.some((type) => type === 'number' || type === 'text')) {
-      this.#fail(
-        right,
-        types[0] === 'boolean' ? 'TRUE, FALSE or a property' : 'a text or a number',
-      );
+      this.#fail(right, types[0] === 'boolean' ? worded('sqlTruth') : worded('sqlTextOrNumber'));
     }
     return { kind: 'equal', left: left.expression, right: right.expression };
   }
@@ -144,40 +142,39 @@ class Parser {
   #order(sign: OrderSign, left: Part, right: Part): SqlExpression {
     for (const part of [left, right]) {
       const type = typeOf(part.expression);
-      if (type !== 'number' && type !== 'property') this.#fail(part, 'a number or a property');
+      if (type !== 'number' && type !== 'property') this.#fail(part, worded('sqlNumberOrProperty'));
     }
     return { kind: 'order', sign, left: left.expression, right: right.expression };
   }
 
   #between(left: Part): SqlExpression {
     const low = this.#operand();
-    this.#expect('AND', 'AND');
+    this.#expect('AND', verbatim('AND'));
     const high = this.#operand();
     const operands = [this.#order('>=', left, low), this.#order('<=', left, high)];
     const [lowest, highest] = [low.expression, high.expression];
     if (lowest.kind === 'literal' && highest.kind === 'literal') {
-      if (lowest.value! > highest.value!)
-        this.#fail(high, 'an upper bound that is not below the lower bound'); // both are numbers
+      if (lowest.value! > highest.value!) this.#fail(high, worded('sqlUpperBound')); // both are numbers
     }
     return { kind: 'and', operands };
   }
 
   #in({ expression, ...place }: Part): SqlExpression {
-    if (expression.kind !== 'property') this.#fail(place, 'a property');
-    this.#expect('(', 'a list of strings in parentheses');
+    if (expression.kind !== 'property') this.#fail(place, worded('sqlProperty'));
+    this.#expect('(', worded('sqlList'));
     const values = new Set<string>();
     do values.add(this.#textValue());
     while (this.#take(','));
-    this.#expect(')', 'a comma or ")"');
+    this.#expect(')', worded('sqlCommaOrClose'));
     return { kind: 'in', name: expression.name, values };
   }
 
   #text(test: TextTest, left: Part): SqlExpression {
     const type = typeOf(left.expression);
-    if (type !== 'text' && type !== 'property') this.#fail(left, 'a text or a property');
+    if (type !== 'text' && type !== 'property') this.#fail(left, worded('sqlTextOrProperty'));
     if (test === 'CONTAINS') this.#searchCount++;
     if (this.#searchCount > LIMITS.searchesMax) {
-      this.#fail(left, `the end after at most ${LIMITS.searchesMax} times CONTAINS`);
+      this.#fail(left, worded('sqlSearchesMax', { countMax: LIMITS.searchesMax }));
     }
     const text = this.#textValue();
     return { kind: 'text', test, isNegated: false, operand: left.expression, text };
@@ -185,7 +182,7 @@ class Parser {
 
   #textValue(): string {
     const token = this.#token;
-    if (token.kind !== 'text') return this.#fail(token, 'a string in single quotes');
+    if (token.kind !== 'text') return this.#fail(token, worded('sqlString'));
     this.#next++;
     return token.value;
   }
@@ -214,7 +211,7 @@ class Parser {
       case '+':
       case '-': {
         const number = this.#token;
-        if (number.kind !== 'number') return this.#fail(number, 'a number');
+        if (number.kind !== 'number') return this.#fail(number, worded('sqlNumber'));
         this.#next++;
         // Avoid -0, which `Object.is` tells from 0.
         const value = token.sign === '+' || number.value === 0 ? number.value : -number.value;
@@ -222,11 +219,11 @@ class Parser {
       }
       case '(': {
         const { expression } = this.#within(() => this.#joined('OR'));
-        this.#expect(')', 'AND, OR or ")"');
+        this.#expect(')', worded('sqlJointOrClose'));
         return expression;
       }
       default:
-        return this.#fail(token, 'a property, a value or "("');
+        return this.#fail(token, worded('sqlOperand'));
     }
   }
 
@@ -239,16 +236,16 @@ class Parser {
     // After `name like`, the fault is the second word.
     const isAlone =
       this.#isNext('') || this.#isNext(')') || this.#isNext('AND') || this.#isNext('OR');
-    if (isAlone) return this.#fail(part, `a comparison, such as ${example},`);
+    if (isAlone) return this.#fail(part, worded('sqlComparison', { example }));
     const next = this.#token;
     const word = next.kind === 'name' ? next.name.toUpperCase() : next.kind === 'sign' && next.sign;
-    return this.#fail(next, HINTS.get(word || '') ?? `a comparison, such as ${example},`);
+    return this.#fail(next, HINTS.get(word || '') ?? worded('sqlComparison', { example }));
   }
 
   #within(parse: () => Part): Part {
     this.#depth++;
     if (this.#depth > LIMITS.depthMax) {
-      this.#fail(this.#token, `no more than ${LIMITS.depthMax} levels of parentheses and NOT`);
+      this.#fail(this.#token, worded('sqlDepthMax', { countMax: LIMITS.depthMax }));
     }
     const part = parse();
     this.#depth--;
@@ -274,21 +271,25 @@ class Parser {
     return isNext;
   }
 
-  #expect(sign: string, expected: string): void {
+  #expect(sign: string, expected: Worded): void {
     if (!this.#take(sign)) this.#fail(this.#token, expected);
   }
 
-  #fail(place: Place, expected: string): never {
+  #fail(place: Place, expected: Worded): never {
     throw SqlFilterError.at(this.#source, place, expected);
   }
 }
 
+function oneOf(keywords: readonly string[]): Worded {
+  return joined('alternatives', keywords.map(verbatim));
+}
+
 /** Hints for syntax of other SQL dialects, by the token that follows a value. */
-const HINTS: ReadonlyMap<string, string> = new Map([
-  ['LIKE', 'CONTAINS, STARTSWITH or ENDSWITH (there is no LIKE)'],
-  ['(', 'a comparison (there are no functions)'],
-  ['+', 'a comparison (there is no arithmetic)'],
-  ['-', 'a comparison (there is no arithmetic)'],
+const HINTS: ReadonlyMap<string, Worded> = new Map([
+  ['LIKE', worded('sqlNoLike')],
+  ['(', worded('sqlNoFunctions')],
+  ['+', worded('sqlNoArithmetic')],
+  ['-', worded('sqlNoArithmetic')],
 ]);
 
 const NEGATABLE: ReadonlySet<string> = new Set([

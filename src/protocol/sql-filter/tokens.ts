@@ -1,5 +1,6 @@
 /** Splits a filter in SQL into words, values and signs. */
 
+import { verbatim, type Worded, worded } from '../failures/reasons.ts';
 import { parseSqlNumber, type SqlNumber } from './expression.ts';
 import { type Place, SqlFilterError } from './sql-filter-error.ts';
 
@@ -35,13 +36,13 @@ const NUMBER = /\d+[lL]|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?/y;
 const SIGN = /<>|<=|>=|[=<>(),+-]/y;
 
 /** Hints for syntax of other SQL dialects. */
-const HINTS: Readonly<Record<string, string>> = {
-  '!': '<> for "not equal"',
-  '"': "a string in single quotes, like 'this',",
-  '&': 'AND',
-  '|': 'OR',
-  "'": "a closing quote ('' is a quote within a string)",
-  '/': 'the end of the comment (arithmetic is not supported)',
+const HINTS: Readonly<Record<string, Worded>> = {
+  '!': worded('sqlNotEqual', { sign: '<>' }),
+  '"': worded('sqlSingleQuotes'),
+  '&': verbatim('AND'),
+  '|': verbatim('OR'),
+  "'": worded('sqlClosingQuote'),
+  '/': worded('sqlCommentEnd'),
 };
 
 /** @throws SqlFilterError */
@@ -74,17 +75,17 @@ function tokenAt(source: string, at: number): Token {
   const sign = match(SIGN, source, at);
   if (sign !== null) return { kind: 'sign', sign, at, end: at + sign.length };
   const character = String.fromCodePoint(source.codePointAt(at)!); // `at` is before the end
-  const expected = HINTS[character] ?? 'a property, a value, a sign or a keyword';
+  const expected = HINTS[character] ?? worded('sqlToken');
   throw SqlFilterError.at(source, { at, end: at + character.length }, expected);
 }
 
 function numberToken(source: string, place: Place): Token {
   const text = source.slice(place.at, place.end).replace(/[lL]$/, '');
   // RocketMQ reads 010 as 8.
-  if (/^0\d/.test(text)) throw SqlFilterError.at(source, place, 'a number without a leading 0');
+  if (/^0\d/.test(text)) throw SqlFilterError.at(source, place, worded('sqlNoLeadingZero'));
   const value = parseSqlNumber(text);
   if (value === null || value === Infinity) {
-    throw SqlFilterError.at(source, place, 'a smaller number');
+    throw SqlFilterError.at(source, place, worded('sqlSmallerNumber'));
   }
   return { kind: 'number', value, ...place };
 }

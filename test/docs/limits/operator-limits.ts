@@ -337,11 +337,6 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         `${count(API.matchesMax)} matches; in each broker group ${count(SEARCH.readCountMax)} messages, ${size(SEARCH.readBytesMax)} or ${time(SEARCH.stepMsMax)}; ${count(API.tableStepsMax)} steps at once on a node`,
         'it says how far it got, and goes on when asked',
       ],
-      [
-        'One step of `GET /api/search`',
-        `${count(API.searchedMessagesMax)} messages, ${size(API.searchedBytesMax)} or ${time(API.searchMsMax)}; ${count(API.searchesMax)} searches at once`,
-        'it says how far it got, and goes on when asked',
-      ],
       ['Test message from the page', `${count(API.sentBodyLengthMax)} characters`, 'refused'],
       [
         'Topics, and pairs of group and topic, whose traffic is counted',

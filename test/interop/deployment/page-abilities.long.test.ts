@@ -263,6 +263,8 @@ async function outliveLeader({ client, cluster, open, page, press, see }: Scene)
   await page.getByRole('dialog').getByLabel('名称').fill('orders');
   await press('创建');
   await see('主题 orders 已存在。');
+  await open('messages?topic=orders&sql=amount>');
+  await see('SQL 过滤条件的第 8 个字符有误，“amount>[]”。此处应为：属性、值或“(”。');
 }
 
 const options = { timeout: 300_000, skip: path === null ? 'no chromium' : false };

@@ -22,12 +22,6 @@ export const API_LIMITS = {
   rowBodyBytesMax: 256,
   /** Concurrent search steps of the table on a node. */
   tableStepsMax: 8,
-  /** One step of `/api/search` ends when it reaches any of these three limits. */
-  searchedMessagesMax: 10_000,
-  searchedBytesMax: 32 * MIB,
-  searchMsMax: 2_000,
-  /** Concurrent searches on a node. */
-  searchesMax: 2,
   /** Characters of a test message, so that it fits in a request. */
   sentBodyLengthMax: 10_000,
   callMs: 3_000,

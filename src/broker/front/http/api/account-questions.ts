@@ -1,4 +1,5 @@
 /** The account of a topic, its losses, and the outlook of retention. */
+
 import { parseDay } from '../../../../base/parse-day.ts';
 import { accountCsv, lossesCsv } from '../../../../client/account-csv.ts';
 import {
@@ -11,6 +12,7 @@ import {
 import type { AccountAsked } from '../../../../page/api.ts';
 import { silentGroup } from '../../../../protocol/failure-reason.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { wordedWith } from '../../../../protocol/failures/reasons.ts';
 import { ACCOUNT_LIMITS, dayOf } from '../../../../protocol/requests/account.ts';
 import { checkGroupName, checkTopicName, quoted } from '../../../common/names.ts';
 import { API_LIMITS } from '../limits.ts';
@@ -31,9 +33,8 @@ export function accountQuestions(
         brokerGroups: cluster.groups,
         ask: (brokerGroup, request) => cluster.ask(brokerGroup, request, callMs),
         onSilentGroup: (group, error) => {
-          const { code } = error;
           // The sum of the other groups would be mistaken for the total.
-          if (code === 'badRequest' || code === 'unsupported') throw error;
+          if (error.code === 'badRequest') throw error;
           silent.push(silentGroup(group, error));
         },
       });
@@ -86,6 +87,6 @@ function queryOf(
   if (group !== '') checkGroupName(group);
   const parsed = day === '' ? null : parseDay(day, nowMs);
   if (parsed !== null && 'why' in parsed)
-    throw brokerError('notADay', { day: quoted(day), why: parsed.why });
+    throw brokerError('notADay', { day: quoted(day), why: wordedWith(parsed.why, parsed.values) });
   return { topic, group: group || null, day: parsed && dayOf(parsed.startMs) };
 }

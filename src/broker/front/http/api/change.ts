@@ -1,8 +1,9 @@
 /** The form of a change: its fields are validated before it acts. */
+
 import * as z from 'zod';
 import type { Changes } from '../../../../page/api.ts';
-import { brokerError } from '../../../../protocol/failures/errors.ts';
 import type { Principal } from '../../access/access-gate.ts';
+import { filled } from './form.ts';
 
 export interface Author {
   /** The name recorded in the broker group's lock and events. */
@@ -17,11 +18,7 @@ export function change<Name extends keyof Changes, Form extends z.ZodType>(
   form: Form,
   act: (order: z.output<Form>, author: Author) => Promise<Changes[Name]['answer']>,
 ): AnyChange {
-  return async (order, author) => {
-    const checked = form.safeParse(order);
-    if (checked.success) return act(checked.data, author);
-    throw brokerError('formInvalid', { problems: z.prettifyError(checked.error) });
-  };
+  return async (order, author) => act(filled(form, order), author);
 }
 
 /** The ids that came with a plan. They keep the change away from a later topic or consumer group of the same name. */

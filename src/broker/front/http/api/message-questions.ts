@@ -7,7 +7,6 @@ import { offsetBefore } from '../../../../protocol/fork-offsets.ts';
 import type { DeadLetter, MessageContents } from '../../../common/broker-api.ts';
 import { FOUND } from '../../../common/limits/queries.ts';
 import { API_LIMITS } from '../limits.ts';
-import { browse } from './browse.ts';
 import { allSilent, askEach, sumOf } from './lists.ts';
 import {
   bodyView,
@@ -20,7 +19,7 @@ import {
 import type { PageSources, Rows, SilentGroup } from './page-sources.ts';
 import type { QuestionHandlers, Visitor } from './sign-in.ts';
 
-type Kind = 'find' | 'message' | 'trace' | 'browse' | 'row' | 'letters' | 'waiting';
+type Kind = 'find' | 'message' | 'trace' | 'row' | 'letters' | 'waiting';
 
 const { callMs, lettersMax, messagesMax, rowsMax, transactionsMax } = API_LIMITS;
 
@@ -62,7 +61,6 @@ export function messageQuestions(
         budget,
       );
     },
-    browse: ({ atMs, topic }) => browse(sources, String(topic), numberOf(atMs)),
     row: async (asks) => {
       const { message, ...found } = await messageAt(sources, asks, true);
       return { ...found, heldUntilMs: null, message: await messageView(sources, message) };

@@ -105,7 +105,7 @@ export async function wholeMessage(
   };
 }
 
-export function plainBody(
+function plainBody(
   { bodies }: PageSources,
   { body, bodyEncoding }: MessageContents,
 ): Promise<Uint8Array> {

@@ -114,7 +114,7 @@ async function membersOf(
   try {
     return (await askAdmin(sources, brokerGroup, { kind: 'members' }, leader === null)).report;
   } catch (error) {
-    // During an election, or on nodes without administration, their status is all there is.
+    // During an election, the nodes' status is all there is.
     if (!(error instanceof AdminError)) throw error;
     return null;
   }

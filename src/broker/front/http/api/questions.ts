@@ -4,16 +4,14 @@ import type { GroupRow, Operations, TopicRow, TopicView } from '../../../../page
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { messageCountOf } from '../../../../protocol/requests/topics.ts';
 import { unreplayedOf } from '../../../../protocol/unreplayed.ts';
-import { BrokerError } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
 import { accountQuestions } from './account-questions.ts';
 import { askAdmin } from './ask-admin.ts';
 import { clusterQuestions } from './cluster-questions.ts';
-import { ContentSearch } from './content-search.ts';
 import { allSilent, askEach, fits, pageOf } from './lists.ts';
 import { messageQuestions } from './message-questions.ts';
 import { type GroupRows, overview, strandedOf, totalsOf } from './overview.ts';
-import type { ClusterSource, PageSources, Rows } from './page-sources.ts';
+import type { PageSources, Rows } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
 import type { QuestionHandlers, Visitor } from './sign-in.ts';
 import { TopicSearch } from './topic-search.ts';
@@ -31,7 +29,6 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
   const topics = () => shared.get('topics', () => topicRows(sources), restPerWork);
   const consumerGroups = () => shared.get('groups', () => groupRows(sources), restPerWork);
   const status = () => shared.get('status', () => sources.status());
-  const search = new ContentSearch(sources);
   const table = new TopicSearch(sources);
   const transactions = () => shared.get('stranded', () => strandedOf(sources), restPerWork);
   return {
@@ -70,7 +67,6 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
       return { group: answer.group, silent };
     },
     rows: (query) => table.step(query),
-    search: (query) => search.step(query),
     ...clusterQuestions(sources, shared),
     ...messageQuestions(sources, topics),
     ...accountQuestions(sources, shared),
@@ -110,14 +106,15 @@ async function topicView(
 async function topicRows({ clock, cluster }: PageSources): Promise<Rows<TopicRow>> {
   const [{ answer, silent }, rates] = await Promise.all([
     cluster.askAll({ kind: 'topicList', withoutQueues: true }, listMs),
-    ratesOf(cluster),
+    cluster.askAll({ kind: 'topicRates' }, listMs),
   ]);
-  const isRated = rates !== null && rates.silentCount <= silent.length;
+  const isRated = rates.silent.length <= silent.length;
+  const rateOf = new Map(rates.answer.topics.map((each) => [each.topic, each.storedPerMinute]));
   const rows = answer.topics.map((topic): TopicRow => {
     const { messageTypes, nextDeliveryAtMs = null, permission, queueCount } = topic;
     const messageCount = messageCountOf(topic);
     const counts = { queueCount, messageCount, delayedCount: topic.delayedCount ?? 0 };
-    const storedPerMinute = isRated ? (rates.byTopic.get(topic.topic) ?? 0) : null;
+    const storedPerMinute = isRated ? (rateOf.get(topic.topic) ?? 0) : null;
     return {
       topic: topic.topic,
       ...counts,
@@ -128,18 +125,6 @@ async function topicRows({ clock, cluster }: PageSources): Promise<Rows<TopicRow
     };
   });
   return { rows, silent, atMs: clock.wallMs() };
-}
-
-/** null: no broker group reported rates. An older leader has topics, but no rates. */
-async function ratesOf(cluster: ClusterSource) {
-  try {
-    const { answer, silent } = await cluster.askAll({ kind: 'topicRates' }, listMs);
-    const byTopic = new Map(answer.topics.map((each) => [each.topic, each.storedPerMinute]));
-    return { byTopic, silentCount: silent.length };
-  } catch (error) {
-    if (!(error instanceof BrokerError)) throw error;
-    return null;
-  }
 }
 
 async function groupRows({ clock, cluster }: PageSources): Promise<GroupRows> {

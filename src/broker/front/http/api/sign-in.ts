@@ -1,8 +1,8 @@
 /** Who is using the page: signing in and out, and what the visitor may do. */
+
 import type { IncomingMessage } from 'node:http';
 import * as z from 'zod';
-import type { Session, SignInLink } from '../../../../page/api.ts';
-import type { ServedQuestions } from '../../../../page/api-released.ts';
+import type { Questions, Session, SignInLink } from '../../../../page/api.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { onCluster, onTopic } from '../../../../protocol/security/access.ts';
 import { parseToken } from '../../../../protocol/security/access-token.ts';
@@ -11,6 +11,7 @@ import type { AccessGate, Principal } from '../../access/access-gate.ts';
 import { ipOfPeer } from '../../access/authenticator.ts';
 import { peerOf, principalOfRequest } from '../http-access.ts';
 import { isProxied } from './callers.ts';
+import { filled } from './form.ts';
 import type { PageSources } from './page-sources.ts';
 import { Sessions } from './sessions.ts';
 
@@ -34,10 +35,10 @@ const callbackForm = z.object({
 });
 
 export type QuestionHandlers = {
-  readonly [Name in keyof ServedQuestions]: (
-    asks: ServedQuestions[Name]['asks'],
+  readonly [Name in keyof Questions]: (
+    asks: Questions[Name]['asks'],
     visitor: Visitor,
-  ) => Promise<ServedQuestions[Name]['answer']> | ServedQuestions[Name]['answer'];
+  ) => Promise<Questions[Name]['answer']> | Questions[Name]['answer'];
 };
 
 export class Visitors {
@@ -124,10 +125,4 @@ export class Visitors {
     if (session.maySignOut) await this.#access.audit.record(principal, { kind: 'signOut' }, 'done');
     return cookie;
   }
-}
-
-function filled<T>(form: z.ZodType<T>, body: unknown): T {
-  const parsed = form.safeParse(body);
-  if (parsed.success) return parsed.data;
-  throw brokerError('formInvalid', { problems: z.prettifyError(parsed.error) });
 }

@@ -7,8 +7,9 @@ import {
   rowsOfValues,
   type SettingKey,
   valueOfText,
-  valueProblem,
+  wordedValueProblem,
 } from '../../../../protocol/cluster-settings.ts';
+import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { worded } from '../../../../protocol/failures/reasons.ts';
 import { ACCOUNT_LIMITS } from '../../../../protocol/requests/account.ts';
 import type {
@@ -18,7 +19,6 @@ import type {
 } from '../../../../protocol/requests/settings.ts';
 import { OF_CLUSTER, settingRows } from '../../../../store/state/features/settings/settings.ts';
 import { detailsOf } from '../../../../store/state/tables/admin/formats.ts';
-import { BrokerError } from '../../../common/broker-api.ts';
 import { quoted } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
@@ -82,18 +82,18 @@ function checked(
   { key, value, topic }: SettingPutRequest,
 ): { readonly key: SettingKey; readonly value: string } {
   if (!isSettingKey(key)) {
-    throw new BrokerError('badRequest', `"${quoted(key)}" is not a cluster setting.`);
+    throw brokerError('noSuchSetting', { key: quoted(key) });
   }
   if (topic !== undefined && declarationOf(key).isPerTopic !== true) {
-    throw new BrokerError('badRequest', `${key} has one value for all topics.`);
+    throw brokerError('settingNotPerTopic', { key });
   }
   if (topic !== undefined && state.topic(topic) === null) throw topicNotFound(topic);
   if (state.featureLevel < levelOfSetting(key)) throw new FeatureNotYet();
   if (topic !== undefined && value === '') return { key, value };
   const parsed = valueOfText(key, value);
-  const problem = valueProblem(key, parsed);
+  const problem = wordedValueProblem(key, parsed);
   if (problem === null) return { key, value: String(parsed) };
-  throw new BrokerError('badRequest', `${key} ${problem}, not "${quoted(value)}".`);
+  throw brokerError('settingValue', { key, problem, value: quoted(value) });
 }
 
 function list({ groupId: brokerGroup, settings, state }: GroupContext): SettingDescription[] {

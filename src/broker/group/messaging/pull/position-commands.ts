@@ -5,8 +5,10 @@
  * Pull and pop consumers share the offset: messages that pop consumers left in flight count as consumed once a pull member has
  * saved an offset past them. So a member starts at or before the first of them.
  */
+
 import { unreachable } from '../../../../base/assert.ts';
 import { type LocalOffset, QueueOffset } from '../../../../base/units.ts';
+import { brokerError } from '../../../../protocol/failures/errors.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
 import { queueResets } from '../../../../store/state/features/consumers/queue-resets.ts';
@@ -92,7 +94,7 @@ export function writePosition(
   return context.positions.run(place, context.proposer, () => {
     if (context.state.topicNumber(topic) === topicNumber) return decide(context, place, intent);
     if (context.state.topic(topic) === null) throw topicNotFound(topic);
-    throw new BrokerError('busy', `Topic "${topic}" has changed during this request. Try again.`);
+    throw brokerError('topicChangedMeanwhile', { topic });
   });
 }
 

@@ -39,7 +39,7 @@ type Standing = Pick<AnswerTo<CatalogueStandingRequest>, 'home' | 'phase' | 'sen
 interface Survey {
   readonly standings: readonly Standing[];
   /** Why some group, which may have the catalogue, has not answered; null if all have. */
-  readonly silence: string | null;
+  readonly silence: Worded | null;
 }
 
 export function seniorityOf(state: DerivedState): number {
@@ -248,12 +248,12 @@ export class Forming {
         return { ...(await groups.ask(brokerGroup, request, CATALOGUE.questionMs)), brokerGroup };
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;
-        return `${brokerGroup}: ${error.message}`;
+        return worded('labelled', { label: brokerGroup, detail: error });
       }
     });
     return {
-      standings: answers.filter((answer) => typeof answer !== 'string'),
-      silence: answers.find((answer) => typeof answer === 'string') ?? null,
+      standings: answers.filter((answer) => 'brokerGroup' in answer),
+      silence: answers.find((answer) => 'message' in answer) ?? null,
     };
   }
 }
@@ -262,6 +262,6 @@ export function hasJoined(phase: CatalogueHead['phase']): boolean {
   return phase === 'copying' || phase === 'following';
 }
 
-function notYet(why: Worded | string): BrokerError {
+function notYet(why: Worded): BrokerError {
   return brokerError('noCatalogueYet', { why });
 }
