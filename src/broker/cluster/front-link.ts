@@ -60,6 +60,5 @@ function updateOf(state: State, local: LocalView, changes: Changes): StateUpdate
     liveNodes: local.liveNodes(),
     isLeaving: local.isLeaving(),
     hasLeader: local.hasLeader(),
-    featureLevel: state.featureLevel,
   };
 }

@@ -82,7 +82,6 @@ class GroupGateway implements Gateway {
         return liveNodesOf(replica, { grpcAddress: ownAddresses.grpc, isLeaving }, staleNodeIds);
       },
       isLeaving: () => this.#isStopping || replica.state.admin.drained.includes(ownId),
-      featureLevel: () => replica.state.featureLevel,
       hasLeader: () => replica.leader() !== null,
       settings: (topic) => options.broker.settings.all(topic),
     };

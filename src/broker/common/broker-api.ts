@@ -32,8 +32,6 @@ export interface LocalView<Topic = TopicView> {
   /** This node is drained or stopping: it serves, and clients should go elsewhere. */
   isLeaving(): boolean;
   hasLeader(): boolean;
-  /** The feature level of this node's broker group. Omitted: unknown. */
-  featureLevel?(): number;
   /** The settings of the cluster that are in force. Read them at each use. The front's copy lacks those of topics. */
   settings(topic?: string): SettingValues;
 }

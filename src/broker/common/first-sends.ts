@@ -35,7 +35,7 @@ export function toldKeyOf(receipt: Duplicate, ownGroup: string, teller = ownGrou
   return PhysicalOffset((physicalOffset % 2 ** 52) + shift);
 }
 
-/** The broker group at which the first send entered the cluster; null if a node of an older version did not report it. */
+/** The broker group at which the first send entered the cluster; null if its stored record does not say. */
 export function tellerOf({ brokerGroup, entryGroup }: Duplicate, ownGroup: string): string | null {
   if (entryGroup === undefined) return brokerGroup === undefined ? ownGroup : null;
   return entryGroup.split('/')[0] || (brokerGroup ?? ownGroup);

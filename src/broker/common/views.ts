@@ -67,7 +67,6 @@ export interface StateUpdate {
   readonly liveNodes: readonly ValueOf<typeof liveNode>[];
   readonly isLeaving: boolean;
   readonly hasLeader: boolean;
-  readonly featureLevel: number;
 }
 
 export interface UsersView {

@@ -32,7 +32,6 @@ export class StateCopy implements LocalView {
   readonly settings = () => this.#settings;
   readonly liveNodes = () => this.#last?.liveNodes ?? [];
   readonly isLeaving = () => this.#last?.isLeaving === true;
-  readonly featureLevel = () => this.#last?.featureLevel ?? 0;
   readonly hasLeader = () => this.#last?.hasLeader === true;
 
   readonly take = (update: views.StateUpdate): void => {
