@@ -46,7 +46,7 @@ import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
 import { endedEarly, ignoreExpected, noLeader, outcomeUnknown } from './gateway-errors.ts';
 import { isMisrouted, spreadTopicOf } from './outdated-layouts.ts';
 import { RuleVersions } from './rule-versions.ts';
-import { SendRetryOrder, type SendTurn } from './send-retry-order.ts';
+import { SendRetryOrder, type SendTicket } from './send-retry-order.ts';
 
 /** This node's share of its broker group: group/broker.ts. */
 interface LocalBroker {
@@ -81,7 +81,7 @@ interface Attempt {
   /** The next try is on this node's own state, if it does not lead. */
   triesFollower: boolean;
   /** Set for the sends of this node's batcher. */
-  turn: SendTurn | null;
+  ticket: SendTicket | null;
 }
 
 /** `again`: retry at once. `pause`: our view of the leader is stale; wait briefly for a change. */
@@ -111,7 +111,7 @@ export class LeaderCalls {
   #scopeCount = 0;
   readonly #bodies = new HeldBodies();
   readonly #versions: RuleVersions;
-  readonly #turns = new SendRetryOrder();
+  readonly #retryOrder = new SendRetryOrder();
   #waiting = 0;
   #attemptCount = 0;
   #closed = false;
@@ -159,7 +159,7 @@ export class LeaderCalls {
         ? spreadTopicOf(this.#options.replica.state, request)
         : origin.spreadTopic,
       triesFollower: origin.hops === 0 && allowsFollower(request),
-      turn: null,
+      ticket: null,
     });
   }
 
@@ -170,27 +170,27 @@ export class LeaderCalls {
     if (refusal !== null) throw refusal;
     const { replica } = this.#options;
     const isOwnSend = attempt.request.kind === 'sendDrafts' && attempt.hops === 0;
-    const turn = isOwnSend ? this.#turns.enter() : null;
-    attempt.turn = turn;
+    const ticket = isOwnSend ? this.#retryOrder.enter() : null;
+    attempt.ticket = ticket;
     try {
       for (;;) {
         if (
-          turn !== null &&
+          ticket !== null &&
           replica.leader() !== null &&
-          !this.#turns.tryBegin(turn, replica.term())
+          !this.#retryOrder.tryBegin(ticket, replica.term())
         ) {
           await this.#untilChange(attempt, null);
           continue;
         }
         const result = await this.#tryOnce(attempt);
         if (result.kind === 'answer') return result.response;
-        if (turn !== null) turn.term = null;
+        if (ticket !== null) ticket.term = null;
         if (result.kind === 'pause') await this.#untilChange(attempt, GATEWAY_LIMITS.retryPauseMs);
         else if (result.kind === 'noLeader') await this.#untilLeader(attempt);
       }
     } finally {
       this.#bodies.release(bodyBytes);
-      if (turn !== null) this.#turns.leave(turn);
+      if (ticket !== null) this.#retryOrder.leave(ticket);
     }
   }
 
@@ -353,7 +353,7 @@ export class LeaderCalls {
     const { clock, replica } = this.#options;
     const scope = this.#openScope(attempt, () => false);
     const timer = pauseMsMax === null ? null : clock.setTimer(pauseMsMax, () => scope.end('moved'));
-    if (attempt.turn !== null) attempt.turn.wake = () => scope.end('moved');
+    if (attempt.ticket !== null) attempt.ticket.wake = () => scope.end('moved');
     try {
       const end = await scope.ended();
       if (end === 'moved') return;

@@ -5,9 +5,9 @@
 import type { Term } from '../../base/units.ts';
 
 /** The place of one call among those in progress. */
-export interface SendTurn {
-  before: SendTurn | null;
-  after: SendTurn | null;
+export interface SendTicket {
+  before: SendTicket | null;
+  after: SendTicket | null;
   /** The term of the leader that the call was sent to; null while the call waits. */
   term: Term | null;
   /** Ends the call's wait. The call continues in a later microtask. */
@@ -15,24 +15,24 @@ export interface SendTurn {
 }
 
 export class SendRetryOrder {
-  #last: SendTurn | null = null;
+  #last: SendTicket | null = null;
 
-  enter(): SendTurn {
-    const turn: SendTurn = { before: this.#last, after: null, term: null, wake: null };
-    if (this.#last !== null) this.#last.after = turn;
-    this.#last = turn;
-    return turn;
+  enter(): SendTicket {
+    const ticket: SendTicket = { before: this.#last, after: null, term: null, wake: null };
+    if (this.#last !== null) this.#last.after = ticket;
+    this.#last = ticket;
+    return ticket;
   }
 
   /** @returns whether the call may go to this term's leader, which it must then do at once */
-  tryBegin(turn: SendTurn, term: Term): boolean {
-    if (turn.before !== null && turn.before.term !== term) return false;
-    turn.term = term;
-    turn.after?.wake?.();
+  tryBegin(ticket: SendTicket, term: Term): boolean {
+    if (ticket.before !== null && ticket.before.term !== term) return false;
+    ticket.term = term;
+    ticket.after?.wake?.();
     return true;
   }
 
-  leave({ before, after }: SendTurn): void {
+  leave({ before, after }: SendTicket): void {
     if (before !== null) before.after = after;
     if (after === null) this.#last = before;
     else after.before = before;

@@ -99,7 +99,7 @@ interface PlainSend extends EncodedSend {
   readonly frame: FrameRange;
   /** null: nobody waits for an answer. */
   readonly opaque: number | null;
-  readonly turn: number;
+  readonly sequence: number;
 }
 
 interface Caller extends Pick<CallContext, 'authorizedUsers'> {
@@ -219,7 +219,7 @@ export class PlainSends {
       producer,
       frame,
       opaque: this.#reader.isOneway ? null : this.#reader.opaque,
-      turn: producer.peer.latestSends.turn,
+      sequence: producer.peer.latestSends.sequence,
       arrivedAtMs,
     };
     return send;
@@ -261,7 +261,7 @@ function isNewHere({ duplicate, brokerGroup }: SendReceipt): boolean {
 
 /** Decodes a send that has failed, may be a retry, or is stored in another broker group, and answers it. */
 function settle(send: PlainSend, result: SendResult): void {
-  const { producer, frame, arrivedAtMs, drafts, plainId: id, turn } = send;
+  const { producer, frame, arrivedAtMs, drafts, plainId: id, sequence } = send;
   const messageId = Buffer.from(drafts.subarray(id.from, id.to)).toString();
   // The answer repeats only the id of the first message.
   const withId = (each: SendReceipt, at: number) => (at === 0 ? { ...each, messageId } : each);
@@ -270,7 +270,7 @@ function settle(send: PlainSend, result: SendResult): void {
     answerToSend(request, peer, admitted(request, peer, environment), {
       outcome,
       arrivedAtMs,
-      turn,
+      sequence,
     }),
   );
 }

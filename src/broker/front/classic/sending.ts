@@ -39,8 +39,8 @@ interface Decided {
   readonly outcome: SendResult;
   /** Arrival time, on the monotonic clock. */
   readonly arrivedAtMs: number;
-  /** The connection's turn when the send was read. */
-  readonly turn: number;
+  /** The connection's sequence number when the send was read. */
+  readonly sequence: number;
 }
 
 export function answerToSend(
@@ -61,7 +61,7 @@ export function answerToSend(
   const idCrc = crc32(messages[0]?.messageId ?? '');
   const sight =
     known === null ? latestSends.add(idCrc, header.bornTimestampMs, frame.body) : 'other';
-  const { turn } = known ?? latestSends;
+  const { sequence } = known ?? latestSends;
   const own = clientIdOf(header.producerGroup, peer.address) + occasionOf(header, messages);
   const clientId = own + suffixOf(sight, environment);
   const queueId = header.queueId >= 0 ? header.queueId : undefined;
@@ -73,7 +73,7 @@ export function answerToSend(
     request,
     context,
     clientId: own,
-    isOvertaken: () => latestSends.turn !== turn,
+    isOvertaken: () => latestSends.sequence !== sequence,
     recipient: frame.isOneway ? NO_LISTENER : peer.recipient,
     arrivedAtMs: known?.arrivedAtMs ?? environment.clock.monotonicMs(),
   };

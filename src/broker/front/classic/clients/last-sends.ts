@@ -31,8 +31,8 @@ export class SendSlots {
 }
 
 export class LastSends {
-  /** The turn rises with each send whose id differs from that of the previous send. */
-  turn = 0;
+  /** Rises with each send whose id differs from that of the previous send. */
+  sequence = 0;
   readonly #slots: SendSlots;
   #salt: number;
   #lastIdCrc = 0;
@@ -43,7 +43,7 @@ export class LastSends {
   }
 
   add(idCrc: number, bornTimestampMs: number, body: Uint8Array): Sight {
-    if (idCrc !== this.#lastIdCrc) this.turn++;
+    if (idCrc !== this.#lastIdCrc) this.sequence++;
     this.#lastIdCrc = idCrc;
     const { words } = this.#slots;
     const key = idCrc ^ this.#salt;
