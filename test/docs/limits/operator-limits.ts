@@ -5,6 +5,8 @@ import {
   SMALL_FILE_SIZE_BYTES_MAX,
   TEXT_FILE_SIZE_BYTES_MAX,
 } from '../../../src/base/text-file.ts';
+import { PEM_FILE_SIZE_BYTES_MAX } from '../../../src/io/node/tls/certificate-pair.ts';
+import { CRL_FILE_SIZE_BYTES_MAX } from '../../../src/io/node/tls/crl.ts';
 import { BROKER_GROUP_COUNT_MAX } from '../../../src/protocol/broker-group-count.ts';
 import { NAME_SERVER_COUNT_MAX } from '../../../src/protocol/name-server-list.ts';
 import { OUTLOOK_LISTED_MAX } from '../../../src/protocol/requests/outlook.ts';
@@ -395,6 +397,16 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'Definitions, contexts, a report or a progress file',
         size(TEXT_FILE_SIZE_BYTES_MAX),
         'refused',
+      ],
+      [
+        '`tls-cert`, `tls-key` or `tls-ca`',
+        size(PEM_FILE_SIZE_BYTES_MAX),
+        'the server does not start, or keeps the previous file',
+      ],
+      [
+        '`tls-crl`, which may also be DER',
+        size(CRL_FILE_SIZE_BYTES_MAX),
+        'the server does not start, or keeps the previous file',
       ],
       [
         'Broker groups of a cluster, including retired ones',
