@@ -395,7 +395,7 @@ function isStoredInOrder({ send: { drafted } }: QueuedSend, result: SendResult):
   return result[0]?.duplicate === false;
 }
 
-/** A send with an unknown outcome is repeated anyway: it was probably stored in its turn. */
+/** A send with an unknown outcome is repeated anyway: it was probably stored in its order. */
 function isOvertaken({ storedNumber }: Lane, { number, refusal, send }: QueuedSend): boolean {
   if (number > storedNumber || send.drafted.queueId === undefined) return false;
   return refusal === null || refusal.elsewhere !== undefined;

@@ -69,7 +69,7 @@ async function lookAt(
   } catch (error) {
     const problem = errorReportOf(error, doing());
     if (problem === null || signal.aborted) throw error;
-    // The group is asked again in its turn, which reports the error.
+    // The group is asked again when it is changed, which reports the error.
     if (!isAllOrNone) return { name, kind: 'silent' };
     const exit = problem.exit === CLI_EXIT.unknown ? CLI_EXIT.unavailable : problem.exit;
     const words = {

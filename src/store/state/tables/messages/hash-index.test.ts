@@ -85,7 +85,7 @@ class Replica {
 
 const aStep = fc.record({
   count: fc.nat(150),
-  /** So many different keys take turns. */
+  /** So many different keys alternate. */
   keyCount: fc.constantFrom(1, 3, 40),
   after: fc.constantFrom('nothing', 'nothing', 'restart', 'retention', 'begin'),
   keptPercent: fc.nat(100),
