@@ -32,9 +32,6 @@ const SCRIPT = `
     }
   }`;
 
-/** Starts a process that does not find the program `flock`, without which 0.6.0 takes no lock of the kernel. */
-export const WITHOUT_FLOCK = ['env', 'PATH=/nowhere'] as const;
-
 export interface LockerOptions {
   readonly module?: string;
   /** What starts the process: a command and its options. */
@@ -62,9 +59,9 @@ export class Locker {
   }
 
   /** @returns `locked`, or why not */
-  lock(directory: string, timeoutMs?: number): Promise<string> {
+  lock(directory: string): Promise<string> {
     this.#child.stdin?.write(`${directory}\n`);
-    return this.#answer(`a lock on ${directory}`, timeoutMs);
+    return this.#answer(`a lock on ${directory}`);
   }
 
   release(): Promise<string> {
@@ -86,14 +83,8 @@ export class Locker {
     await exit;
   }
 
-  /** How it ends by itself. */
-  async ended(): Promise<number | null> {
-    if (this.#child.exitCode === null) await inTime('a process to end', once(this.#child, 'exit'));
-    return this.#child.exitCode;
-  }
-
-  async #answer(what: string, timeoutMs?: number): Promise<string> {
-    const { value } = await inTime(what, this.#lines.next(), timeoutMs);
+  async #answer(what: string): Promise<string> {
+    const { value } = await inTime(what, this.#lines.next());
     return String(value);
   }
 }
