@@ -15,7 +15,6 @@ export const votersZh: Readonly<Record<keyof typeof VOTERS, string>> = {
   isSilent: '{nodeId} 没有应答',
   isSilentWith: '{nodeId} 没有应答（<why>）',
   requireSecurity: '要求所有节点满足 {after}（此前：<before>）',
-  level: '级别 {level}',
   nothingLowered: '没有降低任何要求',
   needsExplicitLowering: '只有明确要求时才会降低安全要求',
   giveLower: '请加上 --lower',

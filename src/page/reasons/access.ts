@@ -7,7 +7,6 @@ export const accessZh: Readonly<Record<keyof typeof ACCESS, string>> = {
   secretUndecryptable: 'Leader 无法解密“{user}”的密钥：请检查其 access-key-file。',
   tooManyRules: '用户“{user}”将有 {count} 条规则，上限为 {countMax} 条。请使用前缀，例如 pay*。',
   newSecretNeeded: '要保留旧密钥，须提供新密钥。',
-  oldSecretLevel: '保留旧密钥需要功能级别 {level}。请先完成升级：见 mq-raft features。',
   oldSecretValidity: '旧密钥须在 366 天内过期。',
   tooManyOldSecrets:
     '用户“{user}”已有 {count} 个仍有效的旧密钥，达到上限。使其失效：mq-raft user set {user} --revoke-old',

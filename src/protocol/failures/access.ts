@@ -11,10 +11,6 @@ export const ACCESS = {
     'User "{user}" would have {count} rules; the limit is {countMax}. Use a prefix, as in pay*.',
   ],
   newSecretNeeded: ['badRequest', 'To keep the old secret, give a new one.'],
-  oldSecretLevel: [
-    'unsupported',
-    'Keeping the old secret requires feature level {level}. Finish the upgrade first: see mq-raft features.',
-  ],
   oldSecretValidity: ['badRequest', 'An old secret must expire within 366 days.'],
   tooManyOldSecrets: [
     'badRequest',

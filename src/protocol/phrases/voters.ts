@@ -13,7 +13,6 @@ export const VOTERS = {
   isSilent: '{nodeId} is silent',
   isSilentWith: '{nodeId} is silent (<why>)',
   requireSecurity: 'require {after} of every node (so far: <before>)',
-  level: 'level {level}',
   nothingLowered: 'nothing is lowered',
   needsExplicitLowering: 'a requirement is lowered only on explicit request',
   giveLower: 'give --lower',
