@@ -3,12 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setNodeSigner } from '../src/io/node-channel.ts';
 import { clusterKeysOf, signedHeaders } from '../src/protocol/security/signature.ts';
-import {
-  APP,
-  atNewestLevel,
-  CLUSTER_KEY,
-  OPERATOR_HEADERS,
-} from '../test/interop/helpers/access-scene.ts';
+import { APP, CLUSTER_KEY, OPERATOR_HEADERS } from '../test/interop/helpers/access-scene.ts';
 import { clientOf } from '../test/interop/helpers/audit.ts';
 import { aWorkingDirectory } from '../test/interop/helpers/dev-process.ts';
 import type { Owner } from '../test/interop/helpers/owner.ts';
@@ -126,7 +121,7 @@ export async function createTopics(cluster: TestCluster, topics: readonly string
 async function addUser(cluster: TestCluster): Promise<void> {
   const client = clientOf(cluster);
   try {
-    await atNewestLevel(() => client.userChange({ ...APP, mayCreate: true }));
+    await client.userChange({ ...APP, mayCreate: true });
     const rule = {
       resource: 'topic',
       pattern: `${TOPIC}*`,

@@ -16,7 +16,7 @@ import { CommandProcess } from './dev-process.ts';
 import type { Owner } from './owner.ts';
 import { quietLogger } from './quiet-client.ts';
 import { openSender } from './secured-sender.ts';
-import { TestCluster, type TestClusterOptions, waitFor } from './test-cluster.ts';
+import { TestCluster, type TestClusterOptions } from './test-cluster.ts';
 
 const run = promisify(execFile);
 const cli = fileURLToPath(new URL('../../../src/bin/mq-raft.js', import.meta.url));
@@ -73,7 +73,7 @@ export class AccessScene {
       directory,
       await TestCluster.start({ ...options, nodeCount, brokerArgs, httpHeaders: OPERATOR_HEADERS }),
     );
-    await atNewestLevel(() => scene.addUser(APP));
+    await scene.addUser(APP);
     for (const resource of ['--topic', '--group']) {
       for (const pattern of patterns) {
         const rule = ['--user', APP.user, resource, pattern, '--action', 'pub,sub'];
@@ -138,19 +138,6 @@ export class AccessScene {
       await producer.shutdown();
     }
   }
-}
-
-/** Retries until a new group has raised its feature level, which it does shortly after its first election. */
-export async function atNewestLevel(request: () => Promise<unknown>): Promise<void> {
-  await waitFor('the feature level', () =>
-    request().then(
-      () => true,
-      (error: unknown) => {
-        if (!String(error).includes('Not yet')) throw error;
-        return null;
-      },
-    ),
-  );
 }
 
 /** The client tells what the broker said at the end of a chain. */

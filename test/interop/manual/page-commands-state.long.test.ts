@@ -2,7 +2,6 @@
 import { match, ok } from 'node:assert/strict';
 import { connect } from '../../../src/bin/library.ts';
 import { localShell, pageTests, type Shell } from '../../docs/run-blocks.ts';
-import { atNewestLevel } from '../helpers/access-scene.ts';
 import { clientOf } from '../helpers/audit.ts';
 import { aBasePort, aWorkingDirectory, DevProcess } from '../helpers/dev-process.ts';
 import { ForeignClient } from '../helpers/foreign-client.ts';
@@ -19,14 +18,12 @@ async function aCluster(owner: Owner, options: Parameters<typeof TestCluster.sta
   owner.after(() => cluster.close());
   const client = clientOf(cluster);
   owner.after(async () => client.close());
-  await atNewestLevel(() =>
-    client.groupChange({
-      group: 'billing',
-      mayCreate: true,
-      maxAttempts: 1,
-      deadLetterTopic: 'failed',
-    }),
-  );
+  await client.groupChange({
+    group: 'billing',
+    mayCreate: true,
+    maxAttempts: 1,
+    deadLetterTopic: 'failed',
+  });
   const shell = localShell(owner, aWorkingDirectory(owner), {
     MQ_RAFT_NAMESRV: cluster.nameServer,
   });

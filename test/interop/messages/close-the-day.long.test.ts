@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { ACCOUNT_TERMS } from '../../../src/protocol/requests/account.ts';
-import { AccessScene, APP, atNewestLevel } from '../helpers/access-scene.ts';
+import { AccessScene, APP } from '../helpers/access-scene.ts';
 import {
   hasReceivedAll,
   KEYED_CATCH_UP_MS,
@@ -50,7 +50,7 @@ test(
       owner.after(() => scene.close());
       const { cluster } = scene;
       for (const topic of Object.values(KEYED_TOPICS)) {
-        await atNewestLevel(() => scene.mqRaft('topic', 'create', topic, '--keep-unconsumed'));
+        await scene.mqRaft('topic', 'create', topic, '--keep-unconsumed');
       }
       const addresses = {
         grpc: cluster.nodes.map(({ grpc }) => grpc),

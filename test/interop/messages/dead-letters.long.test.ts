@@ -13,13 +13,9 @@ suite('dead letters', { timeout: 120_000 }, () => {
       const cwd = aWorkingDirectory(owner);
       const basePort = await aBasePort();
       const dev = await DevProcess.start(owner, cwd, '--nodes', '1', '--base-port', `${basePort}`);
-      // A new group agrees on its feature level in its first moments.
-      await waitFor('the group to have a policy', async () => {
-        const create = ['group', 'create', 'billing', '--attempts', '2', '--backoff', '100ms'];
-        const { code, stderr } = await mqRaft(owner, cwd, ...create);
-        if (code !== 0) match(stderr, /Not yet/);
-        return code === 0 ? true : null;
-      });
+      const create = ['group', 'create', 'billing', '--attempts', '2', '--backoff', '100ms'];
+      const { code, stderr } = await mqRaft(owner, cwd, ...create);
+      equal(code, 0, stderr);
 
       let isBroken = true;
       const seen: { readonly messageId: string; readonly attempt: number }[] = [];

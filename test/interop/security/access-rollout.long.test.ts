@@ -12,13 +12,7 @@ import {
   signedHeaders,
 } from '../../../src/protocol/security/signature.ts';
 import { aMessage } from '../../page/shop.ts';
-import {
-  APP,
-  atNewestLevel,
-  CLUSTER_KEY,
-  OPERATOR_HEADERS,
-  REFUSED,
-} from '../helpers/access-scene.ts';
+import { APP, CLUSTER_KEY, OPERATOR_HEADERS, REFUSED } from '../helpers/access-scene.ts';
 import { clientOf } from '../helpers/audit.ts';
 import { openSender } from '../helpers/secured-sender.ts';
 import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
@@ -51,10 +45,7 @@ test('off, observe, enforce: the group serves at every step', { timeout: 400_000
   };
   const anonymous = clientOf(cluster);
   t.after(() => anonymous.close());
-  // Users and delayed messages share a feature level, which rises at once only while the group is empty.
-  await atNewestLevel(() =>
-    anonymous.send([aMessage('later', 'x', { deliverAtMs: Date.now() + 3_600_000 })]),
-  );
+  await anonymous.send([aMessage('later', 'x', { deliverAtMs: Date.now() + 3_600_000 })]);
   await rollOut('observe', null);
 
   await cluster.kill('namesrv', 'SIGTERM');

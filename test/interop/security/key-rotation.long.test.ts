@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type Credentials, clusterKeysOf } from '../../../src/protocol/security/signature.ts';
-import { APP, atNewestLevel, CLUSTER_KEY } from '../helpers/access-scene.ts';
+import { APP, CLUSTER_KEY } from '../helpers/access-scene.ts';
 import { aWorkingDirectory, CommandProcess } from '../helpers/dev-process.ts';
 import { openSender, writeCertificates } from '../helpers/secured-sender.ts';
 import { type NodePlan, TestCluster, waitFor } from '../helpers/test-cluster.ts';
@@ -44,7 +44,7 @@ async function openScene(t: TestContext, clientAuth: 'nodes' | 'off') {
   await a.startNameServer(flagsOf('namesrv'));
   await Promise.all(a.nodes.map(({ nodeId }) => a.startNode(nodeId)));
   writeFileSync(join(cwd, 'app.secret'), APP.secret);
-  await atNewestLevel(() => run('user add app --secret-file app.secret'));
+  await run('user add app --secret-file app.secret');
   await run('acl allow --user app --topic orders --action pub');
   await b.startNode('b1');
   await waitFor('the second broker group', async () =>

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { atNewestLevel, CLUSTER_KEY, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
+import { CLUSTER_KEY, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
 import { openSender } from '../helpers/secured-sender.ts';
 import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
 
@@ -87,7 +87,7 @@ suite('a cluster with mutual TLS', { timeout: 500_000 }, () => {
     // n3 is one step behind in the migration.
     await Promise.all([start('n1', 'nodes'), start('n2', 'nodes'), start('n3', 'optional')]);
     await cluster.leader();
-    await atNewestLevel(() => mqRaft('user add alice'));
+    await mqRaft('user add alice');
     await mqRaft('acl allow --user alice --topic orders --action pub');
     await mqRaft('acl allow --user alice --cluster --action get');
   });

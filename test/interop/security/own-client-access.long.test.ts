@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type ConnectOptions, connect } from '../../../src/bin/library.ts';
-import { atNewestLevel, CLUSTER_KEY, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
+import { CLUSTER_KEY, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
 import { aWorkingDirectory, mqRaft } from '../helpers/dev-process.ts';
 import { type Owner, owning } from '../helpers/owner.ts';
 import { TestCluster } from '../helpers/test-cluster.ts';
@@ -40,7 +40,7 @@ async function aSecuredCluster(owner: Owner) {
   cluster.brokerArgs = [...flags, '--access-mode', 'enforce'];
   await Promise.all(cluster.nodes.map(({ nodeId }) => cluster.startNode(nodeId)));
   await cluster.leader();
-  await atNewestLevel(() => must('user add alice --secret-file alice.secret'));
+  await must('user add alice --secret-file alice.secret');
   await must('topic create orders');
   await must('acl allow --user alice --topic orders --action pub,sub');
   await must('acl allow --user alice --group billing --action sub');

@@ -12,7 +12,7 @@ import { Client, Metadata } from '@grpc/grpc-js';
 import { tlsChannelCredentials } from '../../../src/io/node/tls/tls-channel.ts';
 import { serviceDefinition } from '../../../src/protocol/schema.ts';
 import { type Credentials, signedHeaders } from '../../../src/protocol/security/signature.ts';
-import { APP, atNewestLevel, CLUSTER_KEY, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
+import { APP, CLUSTER_KEY, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
 import { openSender, writeCertificates } from '../helpers/secured-sender.ts';
 import { type NodePlan, TestCluster, waitFor } from '../helpers/test-cluster.ts';
 
@@ -141,7 +141,7 @@ test('raised in a running group, kept by every node, lowered', { timeout: 400_00
   cluster.brokerArgs = [...key, ...tls];
   await Promise.all(cluster.nodes.map(({ nodeId }) => cluster.startNode(nodeId)));
   await cluster.leader();
-  await atNewestLevel(() => mqRaft('user add app --super --secret-file secret'));
+  await mqRaft('user add app --super --secret-file secret');
   await mqRaft('topic create payroll');
   deepEqual(await send(n3, false, null), [null, null]);
 

@@ -7,7 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { CertificateIdentity } from '../../../src/io/certificate-identity.ts';
 import { createAuthority, issueCertificate } from '../../../src/io/x509.ts';
 import { aCrl, NO_OPENSSL } from '../../openssl-crl.ts';
-import { APP, atNewestLevel, CLUSTER_KEY } from '../helpers/access-scene.ts';
+import { APP, CLUSTER_KEY } from '../helpers/access-scene.ts';
 import { aWorkingDirectory, CommandProcess } from '../helpers/dev-process.ts';
 import { openSender } from '../helpers/secured-sender.ts';
 import { type NodePlan, TestCluster, waitFor } from '../helpers/test-cluster.ts';
@@ -62,7 +62,7 @@ async function openScene(t: TestContext) {
   };
   await a.startNameServer(flagsOf('namesrv'));
   await Promise.all(a.nodes.map(({ nodeId }) => a.startNode(nodeId)));
-  await atNewestLevel(() => run('user add admin --super', 'key'));
+  await run('user add admin --super', 'key');
   writeFileSync(join(cwd, 'app.secret'), APP.secret);
   await run('user add app --super --secret-file app.secret');
   await b.startNode('b1');

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { MARKUP, TestProvider } from '../../oidc/provider.ts';
 import { browserPath, startBrowser } from '../../page/browser.ts';
-import { AccessScene, APP, atNewestLevel, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
+import { AccessScene, APP, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
 import { CommandProcess } from '../helpers/dev-process.ts';
 import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../helpers/owner.ts';
 import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
@@ -33,11 +33,11 @@ async function aWorld(owner: Owner): Promise<World> {
   const pageUrl = `https://${second.node('n1').http}/`;
   const provider = await TestProvider.start([pageUrl]);
   owner.after(() => provider.close());
-  await atNewestLevel(() => scene.addUser({ user: 'admin', secret: 'correct horse' }, '--super'));
+  await scene.addUser({ user: 'admin', secret: 'correct horse' }, '--super');
   const manual = readFileSync('docs/access.md', 'utf8');
   for (const [line] of manual.matchAll(/cluster settings set oidc-.*/g)) {
     const words = line.replace(/https:.*/, provider.issuer).split(' ');
-    await atNewestLevel(() => scene.mqRaft(...words));
+    await scene.mqRaft(...words);
   }
   await scene.mqRaft('topic', 'create', 'orders');
   const browser = await startBrowser(path ?? '');
