@@ -21,7 +21,6 @@ import {
   isChange,
   NO_OPTIONS,
 } from '../protocol/admin/admin.ts';
-import { withAllChecks } from '../protocol/admin/admin-plan.ts';
 import type { NodeHealth } from '../protocol/admin/admin-report.ts';
 import { hasReason, worded } from '../protocol/failures/reasons.ts';
 import { BrokerCallFailure, type CallClient, createCallClient } from './call-client.ts';
@@ -127,7 +126,7 @@ export class AdminClient {
     changeOptions: ChangeOptions,
     options: AdminCallOptions,
   ): Promise<AdminResponse> {
-    return this.#call(change, changeOptions, options).then(withAllChecks);
+    return this.#call(change, changeOptions, options);
   }
 
   /** Asks only this node. @returns the error if it does not answer */

@@ -52,6 +52,7 @@ interface Range {
   readonly unit: string;
   readonly min: number;
   readonly max: number;
+  readonly isUnlimitedAtZero?: true;
 }
 
 export type SettingDeclaration = Words<SettingValue> &
@@ -82,6 +83,7 @@ export const CLUSTER_SETTINGS = {
     min: 0,
     // A hundred years.
     max: 876_600,
+    isUnlimitedAtZero: true,
     // RocketMQ's three days.
     standard: 72,
     help: 'how long to keep messages; 0 keeps them forever',
@@ -92,6 +94,7 @@ export const CLUSTER_SETTINGS = {
     unit: 'bytes',
     min: 0,
     max: ANY,
+    isUnlimitedAtZero: true,
     standard: 0,
     help: 'delete consumed messages when the log exceeds this size; 0 disables',
     more: 'It limits the log of each broker group. Unconsumed messages are kept even above the limit.',
@@ -173,6 +176,7 @@ export const CLUSTER_SETTINGS = {
     unit: 'count',
     min: 0,
     max: ANY,
+    isUnlimitedAtZero: true,
     standard: 0,
     help: 'maximum number of delayed messages waiting in a broker group; 0 is unlimited',
     more: 'Further delayed messages are refused. Waiting messages use disk space but almost no memory.',
@@ -365,6 +369,17 @@ export function wordedValueProblem(key: SettingKey, value: unknown): Worded | nu
       ? worded('mustNotBeNegative')
       : worded('mustBeAtLeast', { min: line.min });
   return value > line.max ? worded('mustBeAtMost', { max: line.max }) : null;
+}
+
+/** Of differing values, the one that keeps or accepts the most. Requires at least one. */
+export function mostGenerous(key: SettingKey, texts: readonly string[]): string {
+  const line = declarationOf(key);
+  const rankOf = (text: string): number => {
+    if (line.form === 'switch') return Number(text === 'true');
+    if (line.form === 'text') return Number(text !== line.standard);
+    return text === '0' && line.isUnlimitedAtZero ? Number.POSITIVE_INFINITY : Number(text);
+  };
+  return texts.reduce((best, text) => (rankOf(text) > rankOf(best) ? text : best));
 }
 
 /** Skips the keys of a later version. */

@@ -36,7 +36,7 @@ test("a leader with another file keeps the history for the founders' time", asyn
   ok(joiner.keptCount() < 3);
 });
 
-test('an upgraded cluster records nothing by itself, and follows its files', async (t) => {
+test('a broker follows its files for the settings that the log lacks', async (t) => {
   const scene = await openScene(t, keeping(100));
   await scene.pass(HOUR_MS);
   deepEqual([scene.broker.settings.recorded, hoursIn(scene)], [{}, 100]);

@@ -7,7 +7,6 @@ import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import { runCli } from '../../src/cli/main.ts';
 import { BrokerCallFailure } from '../../src/client/broker-call-client.ts';
-import type { OwnSettings } from '../../src/protocol/cluster-settings.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import type { SitePolicy } from '../../src/raft/membership.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
@@ -22,7 +21,6 @@ export interface Layout {
   readonly standbyCount: number;
   readonly policy?: SitePolicy;
   /** What the files of some nodes say. */
-  readonly settings?: Readonly<Record<string, OwnSettings>>;
 }
 
 type Around = <A>(request: BrokerRequest, nodeId: string, pass: () => Promise<A>) => Promise<A>;
@@ -35,19 +33,13 @@ export class TwoSites {
   answers: string[] | null = null;
   readonly #brokers = new Map<string, Broker>();
 
-  readonly #settings: Layout['settings'];
-
-  private constructor(group: ReplicaGroup, settings: Layout['settings']) {
+  private constructor(group: ReplicaGroup) {
     this.group = group;
-    this.#settings = settings;
   }
 
-  static async open(
-    t: TestContext,
-    { voters, standbyCount, policy, settings }: Layout,
-  ): Promise<TwoSites> {
+  static async open(t: TestContext, { voters, standbyCount, policy }: Layout): Promise<TwoSites> {
     const group = await ReplicaGroup.started({ size: voters.length });
-    const sites = new TwoSites(group, settings);
+    const sites = new TwoSites(group);
     t.after(() => sites.kill(...group.running.keys()));
     await group.createTopic();
     await group.pinned();
@@ -140,7 +132,7 @@ export class TwoSites {
       clock: this.group.clock,
       ownSettings: ownSettingsOf({
         autoCreateTopics: false,
-        ownSettings: this.#settings?.[nodeId] ?? {},
+        ownSettings: {},
       }),
       storeHost: '10.0.0.9:10911',
       askFront: () => Promise.reject(new Error('There is no front')),

@@ -247,7 +247,6 @@ export function ticketText(
     `    ${serving.listen} \\`,
     ...(serving.advertise === null ? [] : [`    ${serving.advertise} \\`]),
     ...(serving.nameServers === null ? [] : [`    ${serving.nameServers} \\`]),
-    ...(ticket.settings ?? []).map(({ key, value }) => `    --${key}=${value} \\`),
     ...(ticket.adminFrom === undefined ? [] : [`    --admin-from ${ticket.adminFrom} \\`]),
     ...securityFlags(protection, nodeId).map((flags) => `    ${flags} \\`),
     `    --dir /var/lib/mq-raft/${nodeId}`,

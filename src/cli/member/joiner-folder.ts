@@ -51,7 +51,7 @@ export async function joinerFolder(
       [
         {
           ...ticket,
-          settings: ticket.settings ?? [],
+          followsCluster: true,
           dataDir,
           namesrv,
           origin,

@@ -24,8 +24,8 @@ export interface NewBroker extends Member, Location {
   readonly sharedAddress?: string | undefined;
   /** Set only for the founders of a production group. Later members follow the group. */
   readonly keepsUnconsumed?: boolean;
-  /** The values that a node of an existing cluster must have; absent if the node founds a cluster. */
-  readonly settings?: readonly SettingRow[] | undefined;
+  /** The node takes the settings of a cluster that exists. */
+  readonly followsCluster?: true;
   /** The values that a founder of a cluster records; if absent, the file suggests some. */
   readonly founds?: readonly SettingRow[];
   readonly origin:
@@ -92,16 +92,11 @@ function rowsText(rows: readonly SettingRow[]): string {
   return rows.map(({ key, value }) => `${key}: ${value}\n`).join('');
 }
 
-function settingsText({ founds, settings, keepsUnconsumed }: NewBroker): string {
+function settingsText({ founds, followsCluster, keepsUnconsumed }: NewBroker): string {
   if (founds !== undefined)
     return `# The cluster records these at its first start. After that, change them in the cluster file.\n${rowsText(founds)}`;
-  if (settings === undefined) return FOUNDER_TEXT + (keepsUnconsumed === true ? KEEP_TEXT : '');
-  const lines = rowsText(settings);
-  const own =
-    lines === ''
-      ? ''
-      : `# It has not recorded these, so they must be the same on all members.\n${lines}`;
-  return `# Retention and limits are the cluster's: see mq-raft cluster settings.\n${own}`;
+  if (!followsCluster) return FOUNDER_TEXT + (keepsUnconsumed === true ? KEEP_TEXT : '');
+  return "# Retention and limits are the cluster's: see mq-raft cluster settings.\n";
 }
 
 const FOUNDER_TEXT = `# How long to keep messages; 0 means forever. A new cluster records its founders' value.

@@ -27,7 +27,7 @@ export function restoredFolders(
     dataDir,
     namesrv,
     restoredAt,
-    settings: [],
+    followsCluster: true as const,
     origin: { members, segmentSizeBytes },
   }));
   const group = planGroup(directory, brokers);

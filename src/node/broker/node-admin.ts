@@ -54,6 +54,7 @@ export function startAdmin(
     featureLevelMax,
     onOlderMember: (older) => onOlderMember(olderMemberText(older)),
     brokerGroups: told.brokerGroups,
+    settings: broker.settings,
     mayRun: (brokerGroup) => mayRun(told.directory, brokerGroup),
     transport: network.admin,
     time: broker.time,

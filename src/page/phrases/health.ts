@@ -18,7 +18,7 @@ export const healthZh: Readonly<Record<keyof typeof HEALTH, string>> = {
   authorityValidUntil: '其证书颁发机构“{authority}”的有效期至 {day}',
   needsTrustedChains: '每条证书链都受信任，且至少还有 30 天有效期',
   renewCertificates: '更新 tls-cert 和 tls-ca 的文件（docs/tls.md）',
-  needsSameSettings: '所有成员的取值相同，因为生效的是主节点的取值',
+  needsRecordedRetention: '集群已记录保留期设置',
   recordSettings: '请为集群逐项记录：`mq-raft cluster settings set KEY VALUE`',
   repeatsStillDropped:
     'classic-repeats 仍是升级前的 drop：Leader 选举不会重复存储重试，但有意再次发送的同一个 Message 对象可能丢失',

@@ -2,7 +2,6 @@
 import { listOf, optional } from '../requests/call-fields.ts';
 import { answerWith, defineRequest } from '../requests/define-request.ts';
 import { requirement, securityReport } from '../requests/security.ts';
-import { settingRow } from '../requests/settings.ts';
 import { VARINT } from '../wire/protobuf-bytes.ts';
 import {
   type FieldType,
@@ -32,8 +31,7 @@ export const ticket = {
   security: field(9, optional(message(securityReport))),
   region: field(10, optional(text)),
   zone: field(11, optional(text)),
-  /** The leader's values of the settings that the cluster has not recorded, unless they are the defaults. */
-  settings: field(12, optional(list(settingRow))),
+  // Field 12 is reserved.
 };
 
 const DISK_FREE = 7 * 8 + VARINT;

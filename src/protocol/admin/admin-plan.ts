@@ -4,12 +4,11 @@
  */
 
 import { type Worded, withReason } from '../failures/reasons.ts';
-import { failureReason, integer, listOf, optional, orNull, word } from '../requests/call-fields.ts';
+import { failureReason, integer, listOf, orNull, word } from '../requests/call-fields.ts';
 import {
   field,
   list,
   logIndex,
-  message,
   nodeId,
   text,
   u32,
@@ -205,21 +204,12 @@ export const plan = {
   action: field(3, text),
   /** The steps in order; those already done come first. */
   steps: field(4, list(step)),
-  /** A warning that belongs to every answer with this plan. See `withAllChecks`. */
-  settingsCheck: field(5, optional(message(checkFields))),
+  // Field 5 is reserved.
 };
 
 /** The fields that describe a step or an outcome in words. */
 export function sentenceFields(said: Worded) {
   return { sentence: said.message, ...withReason(said, 'reason') };
-}
-
-/** Returns the answer to a change, with the plan's `settingsCheck` added to its other checks. */
-export function withAllChecks<Answer extends object>(
-  answer: Answer & { readonly plan?: Plan; readonly checks?: readonly Check[] },
-): Answer {
-  const check = answer.plan?.settingsCheck;
-  return check === undefined ? answer : { ...answer, checks: [...(answer.checks ?? []), check] };
 }
 
 /**

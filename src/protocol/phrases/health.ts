@@ -16,7 +16,7 @@ export const HEALTH = {
   authorityValidUntil: 'its authority "{authority}" is valid until {day}',
   needsTrustedChains: 'every chain is trusted, and valid for 30 more days',
   renewCertificates: 'renew the files of tls-cert and tls-ca (docs/tls.md)',
-  needsSameSettings: 'the same values on all members, because those of the leader apply',
+  needsRecordedRetention: 'a retention that the cluster has recorded',
   recordSettings: 'record each for the cluster: `mq-raft cluster settings set KEY VALUE`',
   repeatsStillDropped:
     'classic-repeats is drop, as before the upgrade: a leader election stores no retry twice, but a Message object that is sent again on purpose can be lost',

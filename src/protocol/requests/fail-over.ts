@@ -16,7 +16,6 @@ import {
 } from '../wire/record-fields.ts';
 import { listOf, optional, term } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
-import { settingRow } from './settings.ts';
 import { sitesReport } from './sites.ts';
 
 /** Bounds the actor, the incarnation's id and the statement of the loss. */
@@ -70,8 +69,7 @@ const standing = {
   loss: field(12, optional(message(loss))),
   /** The term of the last entry. A restored log has the terms of a failover, but no incarnation in its membership. */
   lastTerm: field(13, term),
-  /** The node's values of the settings that the cluster has not recorded. */
-  unrecorded: field(20, optional(list(settingRow))),
+  // Field 20 is reserved.
   /** Determines the incarnation numbers that the node can give a failover (features/forks/seats.ts); 0 without a region. */
   seat: field(14, u32),
 };

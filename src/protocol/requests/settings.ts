@@ -45,6 +45,8 @@ export const settingPut = defineRequest('settingPut', 2000, {
     actor: actorOfRequest(5),
     /** A tool addresses only the asked broker group. The change is then refused if the cluster has others. */
     isForThisGroup: field(6, optional(flag)),
+    /** A value that is recorded already stays. */
+    isIfUnrecorded: field(7, optional(flag)),
   },
   answer: answer('settingPut', 2000, { plans: field(1, list(plan)) }),
   routeBy: 'everyGroup',
@@ -59,6 +61,8 @@ const described = {
   isRecorded: field(4, flag),
   /** Empty: the value is the cluster's. */
   topic: field(5, text),
+  /** If not recorded: the most generous value of the members, once the leader has heard them. */
+  gathered: field(6, optional(text)),
 };
 
 export const settingList = defineRequest('settingList', 2001, {

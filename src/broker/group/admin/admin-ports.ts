@@ -18,6 +18,7 @@ import type { BrokerGroups } from '../../common/broker-groups.ts';
 import type { MixedSubscription } from '../core/consume/subscriptions.ts';
 import type { LeaderTime } from '../core/leader/leader-time.ts';
 import type { CapacityUsage } from '../core/metadata/capacity.ts';
+import type { Settings } from '../core/metadata/settings.ts';
 import type { SharedClientId } from '../messaging/pull/group-members.ts';
 import type { WholeOutlook } from '../messaging/retention/outlook-scan.ts';
 
@@ -97,6 +98,8 @@ export interface AdminOptions {
   readonly onOlderMember: (older: OlderMember) => void;
   /** Default: leadership is not spread among the machines of several broker groups. */
   readonly brokerGroups?: BrokerGroups;
+  /** Default: settings that the log lacks stay unrecorded. */
+  readonly settings?: Pick<Settings, 'unrecorded' | 'gathered'>;
   /** Whether a node of this retired broker group may still run. Default: certificates are not recorded or revoked. */
   readonly mayRun?: (brokerGroup: string) => Promise<boolean>;
   /** Randomness for join tokens. */

@@ -21,7 +21,6 @@ import {
   NO_OPTIONS,
 } from '../../../protocol/admin/admin.ts';
 import { sentenceFields } from '../../../protocol/admin/admin-plan.ts';
-import { isSettingKey, unrecordedDefault } from '../../../protocol/cluster-settings.ts';
 import { adminError } from '../../../protocol/failures/errors.ts';
 import { type Worded, worded } from '../../../protocol/failures/reasons.ts';
 import { SERVED_LEVEL_MIN } from '../../../protocol/level-of.ts';
@@ -51,6 +50,7 @@ import { keepLocations } from './reconcilers/location-reconciler.ts';
 import { Migration } from './reconcilers/migration.ts';
 import { keepRequirement } from './reconcilers/requirement-reconciler.ts';
 import { keepLeadersSpread } from './reconcilers/spread-reconciler.ts';
+import { SettingsRecorder } from './settings/settings-recorder.ts';
 import { CatchupMeter } from './view/catchup-meter.ts';
 import { GroupObserver } from './view/group-observer.ts';
 import { localHealth } from './view/local-health.ts';
@@ -80,6 +80,7 @@ export class Admin {
   readonly #leaderZones: LeaderZoneReconciler;
   readonly #spread: LeaderTimer | undefined;
   readonly #certificates: LeaderTimer | null;
+  readonly #settings: LeaderTimer | null;
   readonly #clocks: ClockReconciler | null;
   #openCount = 0;
   #isClosed = false;
@@ -129,6 +130,7 @@ export class Admin {
     };
     this.#spread = brokerGroups && keepLeadersSpread({ replica, clock, brokerGroups, transfer });
     this.#certificates = keepCertificates(options, observer, log);
+    this.#settings = recordSettings(options, observer);
     const finalLevel = finalLevelOf(options);
     this.#migration = new Migration({
       ...watched,
@@ -178,6 +180,7 @@ export class Admin {
     this.#leaderZones.close();
     this.#spread?.close();
     this.#certificates?.close();
+    this.#settings?.close();
     this.#clocks?.close();
     this.#options.transport.close();
   }
@@ -259,18 +262,14 @@ export class Admin {
     return handler.answer(request);
   }
 
-  /** Adds the startup settings that the new node needs to match the others. */
+  /** A replacement stands where the old node stood. */
   #withWholeTicket(change: AdminChange, response: AdminResponse): AdminResponse {
     if (response.kind !== 'changed' || response.ticket === null) return response;
     const { ticket } = response;
     const { membership } = this.#options.replica.status().membership;
     const location =
       change.kind === 'replace' && inheritedLocation(membership, change.oldNodeId, ticket);
-    const settings = (this.#options.facts().unrecorded ?? []).filter(
-      ({ key, value }) => isSettingKey(key) && value !== String(unrecordedDefault(key)),
-    );
-    const whole = { ...ticket, ...location, ...(settings.length > 0 && { settings }) };
-    return { ...response, ticket: whole };
+    return { ...response, ticket: { ...ticket, ...location } };
   }
 
   async #forward(call: AdminCall, leader: NodeId, signal: AbortSignal): Promise<TryResult> {
@@ -342,6 +341,13 @@ function pause(clock: Clock): Promise<void> {
 function finalLevelOf({ featureLevelMax, replica }: AdminOptions): number {
   const wanted = Math.max(featureLevelMax ?? Number.POSITIVE_INFINITY, SERVED_LEVEL_MIN);
   return Math.min(wanted, replica.state.featureLevelMax);
+}
+
+function recordSettings(options: AdminOptions, observer: GroupObserver) {
+  const { replica, clock, brokerGroups, settings } = options;
+  if (!brokerGroups || !settings) return null;
+  const task = new SettingsRecorder({ replica, clock, observer, brokerGroups, settings });
+  return new LeaderTimer(replica, clock, task);
 }
 
 function keepCertificates(options: AdminOptions, observer: GroupObserver, log: AdminLog) {

@@ -33,7 +33,6 @@ import { keyCheck } from './plan/key-check.ts';
 import { type LeaderClock, nodeChecks, skewCheck } from './plan/node-checks.ts';
 import { arithmeticOf, arithmeticPhrase } from './plan/quorum-arithmetic.ts';
 import { sameSecurityCheck } from './plan/requirement.ts';
-import { sameSettingsCheck } from './plan/settings-check.ts';
 import { siteHealthChecks } from './plan/site-checks.ts';
 import { standbyLagCheck } from './plan/standby-lag-check.ts';
 import { standbyNameServerChecks } from './plan/standby-name-servers.ts';
@@ -96,7 +95,6 @@ export function examine(
     ...problems.retention,
     ...problems.usages.map(capacityCheck),
     sameSecurityCheck(healths),
-    sameSettingsCheck(healths),
     problems.sharedClientIds.length > 0 ? clientIdsCheck(problems.sharedClientIds) : null,
     problems.rewindsUnknown ? rewindsCheck() : null,
     certificateCheck(healths),

@@ -89,6 +89,14 @@ export const CERTIFICATES = {
   callMs: 5_000,
 } as const;
 
+/** Recording the settings of a cluster that has kept them in files. */
+export const SETTINGS_RECORDING = {
+  pollMs: 10_000,
+  /** The nodes of an upgrade start one after another. The file of one that stays down is left out. */
+  memberWaitMs: 600_000,
+  callMs: 5_000,
+} as const;
+
 /** Returning leadership to the zones that the group prefers. */
 export const LEADER_ZONES = {
   pollPeriodMs: 1_000,

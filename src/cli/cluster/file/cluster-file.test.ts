@@ -160,7 +160,7 @@ test('no text makes the reader throw', () => {
 });
 
 test('an exported file shows no drift', () => {
-  const text = `${FILE}    standbys: { "007": "[fd00::6]:7000" }\n    sites: { survives: zone, leader-zones: [e2, e1], standby-lag-max: 500 }\nsettings: { keep-unconsumed: true }`;
+  const text = `${FILE}    standbys: { "007": "[fd00::6]:7000" }\n    sites: { survives: zone, leader-zones: [e2, e1], standby-lag-max: 500 }\nsettings: { keep-unconsumed: false }`;
   const seen = running(text);
   const exported = clusterFileText(describe(seen.groups, []));
   deepEqual(stepsOf(exported, seen, true), []);

@@ -117,7 +117,7 @@ export class Folders {
               ...keeping,
             ],
           }
-        : { settings: [] };
+        : ({ followsCluster: true } as const);
       return members.map(
         (node): MachineBroker => ({
           ...node,

@@ -1,4 +1,4 @@
-import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Layout, TwoSites } from '../../../../test/cli/two-sites.ts';
 import { aRegistration } from '../../../../test/memory/registration.ts';
@@ -56,18 +56,6 @@ test('the standbys go on with what they have, and the command says what that is'
     again.stdout.split('\n').filter(({ length }) => length > 80),
     [],
   );
-});
-
-test('the plan names the retention of the survivors, and settings in which they differ', async (t) => {
-  const same = { 'retention-hours': 72, 'topics-max': 10 };
-  const settings = { s1: same, s2: same, s3: { ...same, 'topics-max': 20 } };
-  const sites = await TwoSites.open(t, { ...STANDBY, settings });
-  await sites.kill(...MAIN);
-  const { exit, text } = await sites.run(...COMMAND, '--dry-run');
-  equal(exit, CLI_EXIT.ok, text);
-  const [note = ''] = /review sameSettings.*/.exec(text) ?? [];
-  match(note, /retention-hours: s1=72 s2=72 s3=72;.* topics-max: s1=10 s2=10 s3=20/);
-  doesNotMatch(note, /auto-create-topics/);
 });
 
 test('nothing is changed by a dry run, without the typed word, or while the old site answers', async (t) => {

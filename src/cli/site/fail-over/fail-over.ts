@@ -66,7 +66,6 @@ async function failOver(invocation: Invocation, options: Options): Promise<CliEx
   const { to } = options;
   if (!SITE_NAME.test(to)) throw usageError(`--to '${to}' is not a region`, SITE_NAME_RULE);
   let plan = await planNow(invocation, options);
-  for (const group of plan.groups) noteOwnSettings(invocation, group);
   if (options.dryRun === true) return show(invocation, options, untouched(plan));
   if (plan.groups.some(({ step }) => step === 'force')) {
     environment.stderr.write(resultsText(untouched(plan), environment.stderr.columns));
@@ -92,26 +91,6 @@ async function failOver(invocation: Invocation, options: Options): Promise<CliEx
     })),
   );
   return show(invocation, options, results);
-}
-
-/** The lost site cannot be asked for its values, so retention is named even if the survivors agree. */
-function noteOwnSettings({ note }: Invocation, group: ClusterPlan['groups'][number]): void {
-  if (group.step !== 'force') return;
-  const rows = group.survivors.flatMap(({ nodeId, unrecorded = [] }) =>
-    unrecorded.map((row) => ({ ...row, nodeId })),
-  );
-  const parts = [...new Set(rows.map(({ key }) => key))].flatMap((key) => {
-    const ofKey = rows.filter((row) => row.key === key);
-    const isNamed =
-      key.startsWith('retention-') || new Set(ofKey.map(({ value }) => value)).size > 1;
-    return isNamed
-      ? `${key}: ${ofKey.map(({ nodeId, value }) => `${nodeId}=${value}`).join(' ')}`
-      : [];
-  });
-  if (parts.length === 0) return;
-  note(
-    `review sameSettings: ${group.name} has not recorded these, so the new leader's own apply: ${parts.join('; ')}`,
-  );
 }
 
 /** @throws CliError unless every broker group can fail over or does not need to */

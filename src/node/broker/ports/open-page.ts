@@ -25,7 +25,6 @@ import {
   isChange,
   NO_OPTIONS,
 } from '../../../protocol/admin/admin.ts';
-import { withAllChecks } from '../../../protocol/admin/admin-plan.ts';
 import { adminError } from '../../../protocol/failures/errors.ts';
 import type { NodeAddresses } from '../../../replica/replica.ts';
 import { VERSION } from '../../process/version.ts';
@@ -77,7 +76,7 @@ export function openPage(options: BrokerOptions, tools: PageTools): OpenPage {
       const { change = NO_OPTIONS, stale = false, timeoutMs: remainingMs } = asked;
       const call = { remainingMs, hops: 0, stale, request, options: change };
       const reply = await admin.answer(call, new AbortController().signal);
-      if (reply.kind === 'answer') return withAllChecks(reply.response);
+      if (reply.kind === 'answer') return reply.response;
       if (reply.kind === 'failure')
         throw new AdminError(reply.code, reply.message, { reason: reply.reason });
       throw adminError('noLeaderInTerm', { term: reply.term });

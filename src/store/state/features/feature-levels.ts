@@ -46,8 +46,7 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
   {
     level: 7,
     version: '0.7.0',
-    brings:
-      'a recorded value for every setting of the cluster; retention that keeps what consumer groups are owed',
+    brings: 'retention that keeps what consumer groups are owed',
   },
 ];
 

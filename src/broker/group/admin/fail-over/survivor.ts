@@ -23,7 +23,7 @@ export interface SurvivorPort extends Pick<RunningReplica, 'fence' | 'force'> {
   onFenced(request: FailOverFenceRequest, survivor: Survivor): void;
 }
 
-type Context = Pick<GroupContext, 'replica' | 'settings' | 'state'>;
+type Context = Pick<GroupContext, 'replica' | 'state'>;
 
 /** @param port undefined: this replica cannot be forced */
 export function survivorHandlers(
@@ -49,7 +49,7 @@ export function survivorHandlers(
   };
 }
 
-function standingOf({ replica, settings, state }: Context): NodeStanding {
+function standingOf({ replica, state }: Context): NodeStanding {
   const status = replica.status();
   const { clusterId, groupId, nodeId, term, lastIndex, peers } = status;
   const sites = sitesReportOf(status, {});
@@ -88,7 +88,6 @@ function standingOf({ replica, settings, state }: Context): NodeStanding {
       raftAddress: member.raftAddress,
       isConnected: peers.some((peer) => peer.nodeId === member.nodeId && peer.connected),
     })),
-    unrecorded: settings.unrecorded(),
     isInstalling: status.install !== null,
     brokerGroups: listed.map(({ brokerGroup }) => brokerGroup),
   };

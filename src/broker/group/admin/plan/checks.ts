@@ -28,6 +28,7 @@ import {
 } from './membership-checks.ts';
 import { arithmeticOf, canDecide } from './quorum-arithmetic.ts';
 import { requireChecks } from './requirement.ts';
+import { unrecordedRetentionChecks } from './settings-check.ts';
 import { leaderChecks, restartSiteChecks, siteChangeChecks } from './site-checks.ts';
 import { restartStandbyChecks } from './standby-checks.ts';
 
@@ -61,7 +62,7 @@ function otherChecks(
       return drainChecks(change.nodeId, view);
     case 'undrain':
     case 'resume':
-      return [];
+      return unrecordedRetentionChecks(view);
     case 'snapshot':
     case 'scrub':
       return [

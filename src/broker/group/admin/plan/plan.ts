@@ -33,7 +33,6 @@ import {
 } from './desired-membership.ts';
 import { arithmeticOf, setText } from './quorum-arithmetic.ts';
 import { requireStep } from './requirement.ts';
-import { sameSettingsCheck } from './settings-check.ts';
 import { siteDraft } from './site-change.ts';
 import { mustBuildFirst, promotionLagMax } from './target-checks.ts';
 
@@ -44,13 +43,6 @@ const RESUME_STEPS = {
   timers: worded('resumeTimers'),
   freeStarts: worded('resumeFreeStarts'),
 } as const;
-/** After any other change another node may lead, at once or later. */
-const KEEPS_LEADER: readonly AdminChange['kind'][] = [
-  'snapshot',
-  'scrub',
-  'unlock',
-  'finalizeFeatures',
-];
 const encoder = new TextEncoder();
 
 /** A step whose state is not assigned yet. */
@@ -76,15 +68,7 @@ export function planOf(change: AdminChange, view: GroupView): Plan {
       bytes: bytes ?? null,
     };
   });
-  const plan = { hash: hashOf(action, view, steps), configIndex: view.configIndex, action, steps };
-  if (KEEPS_LEADER.includes(change.kind)) return plan;
-  // A backup lacks the configuration files of the former nodes, and deletion begins now.
-  const namedKeys = change.kind === 'resume' ? ['retention-hours', 'retention-bytes'] : [];
-  const settingsCheck = sameSettingsCheck(
-    view.members.flatMap(({ health }) => health ?? []),
-    namedKeys,
-  );
-  return { ...plan, ...(settingsCheck && { settingsCheck }) };
+  return { hash: hashOf(action, view, steps), configIndex: view.configIndex, action, steps };
 }
 
 export function nextStepOf({ steps }: Plan): PlanStep | null {

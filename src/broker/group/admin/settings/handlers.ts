@@ -58,7 +58,7 @@ async function put(
   const before = String(settings.get(key, topic));
   const plan = { brokerGroup, before, wasRecorded: recorded !== '', ...NO_DELETION };
   if (request.isDryRun) return { ...plan, ...(await deletionPlan(context, bounds, key, value)) };
-  if (recorded === value) return plan;
+  if (recorded === value || (plan.wasRecorded && request.isIfUnrecorded)) return plan;
   const ofTopic = topic === undefined ? '' : ` --topic ${topic}`;
   const line = {
     atMs: time.nowMs(),
@@ -99,7 +99,8 @@ function checked(
 function list({ groupId: brokerGroup, settings, state }: GroupContext): SettingDescription[] {
   const ofCluster = rowsOfValues(settings.all()).map((row) => {
     const isRecorded = settings.recorded[row.key] !== undefined;
-    return { ...row, brokerGroup, isRecorded, topic: '' };
+    const gathered = settings.gathered.find(({ key }) => key === row.key)?.value;
+    return { ...row, brokerGroup, isRecorded, topic: '', ...(!isRecorded && { gathered }) };
   });
   const ofTopics = [...state.rows(settingRows).rows()].flatMap(({ topicNumber, key, value }) => {
     const topic = state.tables.topics.byNumber(topicNumber)?.config.topic;

@@ -31,6 +31,8 @@ export class Settings {
   readonly own: OwnSettings;
   /** This process founded its broker group, so the group was not upgraded from an earlier version. */
   readonly isFounder: boolean;
+  /** For keys that the log lacks: the most generous value of the members, once this leader has heard them. */
+  gathered: readonly SettingRow[] = [];
   readonly #state: DerivedState;
   #known: Known | null = null;
 
@@ -55,7 +57,7 @@ export class Settings {
   }
 
   /** This node's values for the keys that the log lacks. They apply while this node leads. */
-  unrecorded(): readonly SettingRow[] {
+  unrecorded(): readonly (SettingRow & { readonly key: SettingKey })[] {
     return rowsOfValues(this.all()).filter(({ key }) => this.recorded[key] === undefined);
   }
 
