@@ -3,6 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { AccessScene, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
 import {
+  checkOffsets,
   checkOrder,
   hasReceivedAll,
   KEYED_CATCH_UP_MS,
@@ -33,8 +34,7 @@ test(
   () =>
     owning(async (owner) => {
       ok(typeof programs !== 'string');
-      // Each message is to have one offset, although a leader is killed under classic sends.
-      const scene = await AccessScene.start(3, [KEYED_NAMES], () => ['--classic-repeats', 'drop']);
+      const scene = await AccessScene.start(3, [KEYED_NAMES]);
       owner.after(() => scene.close());
       const a = scene.cluster;
       for (const topic of TOPICS) {
@@ -92,15 +92,12 @@ test(
         await client.stopSending();
         await client.until('every message', () => hasReceivedAll(client), KEYED_CATCH_UP_MS);
         checkOrder(client);
-        // A send that the gRPC client gave up may have been stored; its repetition has another id.
-        const ids = new Set(client.received.map(({ messageId }) => messageId));
-        ok(ids.size <= client.sent.size + client.failures.length);
         const queues = await queuesOf(topic);
         const offsetSum = queues.reduce(
           (sum: number, queue: { nextOffset: string }) => sum + Number(queue.nextOffset),
           0,
         );
-        equal(offsetSum, ids.size, `each message of ${topic} has one offset`);
+        checkOffsets({ topic, client }, offsetSum, 1);
       }
     }, LONG_BODY_TIMEOUT_MS),
 );

@@ -112,11 +112,10 @@ export async function runsExample(
   });
 }
 
-/** SIGKILL of the leader under load: no send fails, nothing is lost or stored twice, and all is consumed soon. */
+/** SIGKILL of the leader under load: no send fails, nothing is lost, only a classic retry is stored twice, and all is consumed soon. */
 export async function outlivesTheLeader(program: ForeignProgram, t: TestContext): Promise<void> {
   await owning(async (owner) => {
-    // The programs send no message object twice. By default a classic retry after the kill would be stored again.
-    const cluster = await TestCluster.start({ brokerArgs: ['--classic-repeats', 'drop'] });
+    const cluster = await TestCluster.start();
     owner.after(() => cluster.close());
     const leader = await cluster.leader();
     const { grpc } = cluster.nodes.find(({ nodeId }) => nodeId !== leader)!;
@@ -148,7 +147,9 @@ export async function survivesTheKill(
   } as const;
   const client = new ForeignClient(owner, program, options);
   await sentMore(client, 50);
+  const killedFromMs = Date.now();
   await cluster.kill(leader);
+  const killed = { fromMs: killedFromMs, untilMs: Date.now() };
   await sentMore(client, 100);
   await cluster.startNode(leader);
   await sentMore(client, 50);
@@ -167,8 +168,12 @@ export async function survivesTheKill(
   }
   await cluster.converged();
   const stored = await readWholeTopic(cluster, 'load');
-  const retries = stored.filter((copy) => isSpread && isRetryInOtherGroup(copy, stored));
-  t.diagnostic(`${retries.length} retries were stored in another broker group`);
+  const retries = stored.filter(
+    (copy) =>
+      (isSpread && isRetryInOtherGroup(copy, stored)) ||
+      (program.isClassic === true && isRetryInDoubt(copy, stored, killed)),
+  );
+  t.diagnostic(`${retries.length} retries were stored again`);
   deepEqual(anomaliesOf(stored, retries), []);
   isStoredOnce(
     stored.filter((copy) => !retries.includes(copy)),
@@ -190,6 +195,21 @@ function isRetryInOtherGroup(copy: DeliveredMessage, stored: readonly DeliveredM
   return (
     others.every((each) => brokerGroupOf(each) !== brokerGroupOf(copy)) &&
     others.some((each) => each.bornTimestampMs < copy.bornTimestampMs)
+  );
+}
+
+/** Whether the node that took an earlier try died, and so cannot prove that it gave no OK. The client runs on this clock. */
+function isRetryInDoubt(
+  copy: DeliveredMessage,
+  stored: readonly DeliveredMessage[],
+  killed: { readonly fromMs: number; readonly untilMs: number },
+): boolean {
+  const others = stored.filter((each) => each !== copy && each.messageId === copy.messageId);
+  return (
+    others.length === 1 &&
+    others[0]!.bornTimestampMs < copy.bornTimestampMs &&
+    others[0]!.bornTimestampMs <= killed.untilMs &&
+    copy.bornTimestampMs >= killed.fromMs
   );
 }
 

@@ -2,6 +2,7 @@
  * The official Java clients of both protocols, each with an ordered topic of its own. They sign as the user of
  * access-scene.ts, send numbered messages under eight keys, and consume them in order.
  */
+import { ok } from 'node:assert/strict';
 import { APP } from './access-scene.ts';
 import { ForeignClient } from './foreign-client.ts';
 import { classicJavaProgram, type ForeignProgram, javaProgram } from './foreign-programs.ts';
@@ -14,6 +15,7 @@ export const PLAIN_TOPICS = { grpc: 'keyed-plain-grpc', classic: 'keyed-plain-cl
 export const KEYED_NAMES = 'keyed-*';
 /** One in 100 messages fails for the simple consumer, which stops its key for 10 s. Faster sends would outrun it. */
 const SEND_PAUSE_MS = 250;
+const KEY_COUNT = 8;
 const MESSAGES_PER_STAGE = 100;
 /** A killed node's deliveries come back after their invisible time, and a classic client asks for routes every 30 s. */
 export const KEYED_CATCH_UP_MS = 120_000;
@@ -98,6 +100,19 @@ export async function untilMoreConsumed(clients: readonly KeyedClient[]): Promis
     };
     await client.until('later messages', isThere, KEYED_CATCH_UP_MS);
   }
+}
+
+/**
+ * Each message has one offset. Only a classic send that was in flight at a killed node has another, and each key has
+ * one send in flight at a time (docs/messages.md#classic-clients).
+ */
+export function checkOffsets({ topic, client }: KeyedClient, offsetSum: number, killCount: number) {
+  // A send that the gRPC client gave up may have been stored; its repetition has another id.
+  const idCount = new Set(client.received.map(({ messageId }) => messageId)).size;
+  ok(idCount <= client.sent.size + client.failures.length);
+  const spareCountMax = topic === KEYED_TOPICS.classic ? killCount * KEY_COUNT : 0;
+  const what = `${topic} has ${offsetSum} offsets for ${idCount} messages`;
+  ok(offsetSum >= idCount && offsetSum <= idCount + spareCountMax, what);
 }
 
 export function checkOrder({ received }: KeyedClient['client']): void {

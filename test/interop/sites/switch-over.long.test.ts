@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { APP } from '../helpers/access-scene.ts';
 import {
+  checkOffsets,
   checkOrder,
   hasReceivedAll,
   KEYED_CATCH_UP_MS,
@@ -56,8 +57,6 @@ test(
         await run(`acl allow --user ${APP.user} ${resource} ${KEYED_NAMES} --action pub,sub`);
       for (const topic of Object.values(KEYED_TOPICS))
         await run(`topic create ${topic} --fixed --queues 8`);
-      // Each message is to have one offset, although nodes are killed under classic sends.
-      await run('cluster settings set classic-repeats drop');
       const { nodes, namesrv } = regions.dev.line;
       const clients = await startKeyedClients(owner, programs, {
         // As a DNS name would do after the old region is gone.
@@ -96,16 +95,10 @@ test(
         await client.stopSending();
         await client.until('every message', () => hasReceivedAll(client), KEYED_CATCH_UP_MS);
         checkOrder(client);
-        // A send that the client gave up may have been stored; its repetition has another id.
-        const ids = new Set(client.received.map(({ messageId }) => messageId));
-        ok(ids.size <= client.sent.size + client.failures.length);
         const { queues } = JSON.parse(await run(`topic describe ${topic} -o json`)).topic;
         const offsets = queues.map(({ nextOffset }: { nextOffset: string }) => Number(nextOffset));
-        equal(
-          offsets.reduce((a: number, b: number) => a + b),
-          ids.size,
-          'each message has one offset',
-        );
+        const offsetSum = offsets.reduce((a: number, b: number) => a + b);
+        checkOffsets({ topic, client }, offsetSum, 2);
       }
     }, LONG_BODY_TIMEOUT_MS),
 );

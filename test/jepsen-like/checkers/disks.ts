@@ -34,7 +34,7 @@ function nameOf({
   topic,
   queueId,
   queueOffset,
-}: Omit<StoredPlace, 'id' | 'node' | 'physicalOffset' | 'bodyCrc'>) {
+}: Omit<StoredPlace, 'bornMs' | 'id' | 'node' | 'physicalOffset' | 'bodyCrc'>) {
   return `${topic} ${queueId}@${queueOffset}`;
 }
 

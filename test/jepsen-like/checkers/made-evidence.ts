@@ -141,6 +141,7 @@ export function stored(id: string, offset: number, more: Partial<StoredPlace> = 
     queueOffset: offset,
     id,
     physicalOffset: 1_000 + offset,
+    bornMs: 0,
     bodyCrc: 7,
     ...more,
   }));

@@ -7,6 +7,7 @@ import { PLAIN_TOPICS } from '../../interop/helpers/keyed-clients.ts';
 import { groupOf, groupsOf } from '../harness/placement.ts';
 import type { Evidence, StoredPlace } from '../history/evidence.ts';
 import { isVerb, type OperationOf } from '../history/operation.ts';
+import { areRetriesInDoubt } from './classic-retries.ts';
 import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
 
 /** @param evidence of all broker groups */
@@ -35,7 +36,8 @@ function isPlain(topic: string): boolean {
   return Object.values<string>(PLAIN_TOPICS).includes(topic);
 }
 
-function misplaced(sends: readonly OperationOf<'send'>[], { places, plan }: Evidence): Anomaly[] {
+function misplaced(sends: readonly OperationOf<'send'>[], evidence: Evidence): Anomaly[] {
+  const { places, plan } = evidence;
   const copiesOf = new Map<string, StoredPlace[]>();
   for (const place of places) {
     const name = `${place.topic} ${place.id}`;
@@ -43,15 +45,18 @@ function misplaced(sends: readonly OperationOf<'send'>[], { places, plan }: Evid
   }
   const groups = groupsOf(plan);
   const queueOf = new Map<string, number>();
-  return sends.flatMap(({ action: { topic, producer, messages } }): Anomaly[] => {
+  return sends.flatMap((send): Anomaly[] => {
+    const { topic, producer, messages } = send.action;
     const name = `${topic} ${messages[0]?.id}`;
     const copies = copiesOf.get(name) ?? [];
     const [first] = copies;
     if (first === undefined) return [{ kind: 'too-few-copies', what: `${name} is on no disk` }];
-    const at = new Set(copies.map((each) => `${groupOf(plan, each.node)} ${each.physicalOffset}`));
-    if (at.size > 1) return [{ kind: 'duplicate', what: `${name} is in ${at.size} places` }];
+    const placeOf = (each: StoredPlace) => `${groupOf(plan, each.node)} ${each.physicalOffset}`;
+    const at = new Map(copies.map((each) => [placeOf(each), each]));
+    if (at.size > 1 && !areRetriesInDoubt(send, [...at.values()], evidence))
+      return [{ kind: 'duplicate', what: `${name} is in ${at.size} places` }];
     const nodeCount = groups.get(groupOf(plan, first.node))?.length ?? 0;
-    if (copies.length <= nodeCount / 2) {
+    if (copies.length / at.size <= nodeCount / 2) {
       return [{ kind: 'too-few-copies', what: `${name} is on ${copies.length} disks` }];
     }
     if (isPlain(topic)) return [];

@@ -57,6 +57,7 @@ export class Sightings {
       // Such topics are deleted and made again: their places are used again.
       if (!topic.startsWith('admin-')) this.#notePlace(topic, id, queueId, queueOffset);
     }
+    for (const send of this.sends) if (send.workload === 'classic') this.#excuseOpenTries(send);
   }
 
   static of({ operations, places }: Evidence): Sightings {
@@ -81,6 +82,19 @@ export class Sightings {
     for (const { id, queueId, queueOffset, physicalOffset } of action.receipts) {
       this.#notePlace(topic, id, queueId, queueOffset);
       this.physicalOf.set(`${topic} ${id}`, physicalOffset);
+    }
+  }
+
+  /**
+   * Each classic try whose outcome is open may have stored a copy (docs/messages.md#classic-clients). The place of the
+   * receipt was noted first, and stands for the message.
+   */
+  #excuseOpenTries({ action, openTryCount = 0, outcome }: OperationOf<'send'>): void {
+    const spareCount = outcome === 'ok' ? openTryCount : openTryCount - 1;
+    for (const { id } of action.messages) {
+      const places = this.placesOf.get(`${action.topic} ${id}`);
+      for (const place of [...(places?.keys() ?? [])].slice(1, 1 + spareCount))
+        places?.delete(place);
     }
   }
 

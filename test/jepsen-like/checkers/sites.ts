@@ -5,6 +5,7 @@
 import { KEYED_TOPICS } from '../../interop/helpers/keyed-clients.ts';
 import type { Evidence, StoredPlace } from '../history/evidence.ts';
 import { isVerb } from '../history/operation.ts';
+import { areRetriesInDoubt } from './classic-retries.ts';
 import { unseen } from './moves.ts';
 import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
 
@@ -28,10 +29,15 @@ export function checkSites(evidence: Evidence): Verdict {
   const unproven = unprovenRetriesOf(evidence).filter(
     (name) => listed.has(name) && offsetsOf.get(name)?.size === 2,
   );
-  for (const name of acknowledged) {
+  for (const [at, name] of acknowledged.entries()) {
     const count = offsetsOf.get(name)?.size ?? 0;
     if (count === 0) anomalies.push({ kind: 'too-few-copies', what: `${name} has not survived` });
-    if (count > 1 && !unproven.includes(name))
+    const isExcused = () => {
+      const copies = far.filter((place) => nameOf(place) === name);
+      const distinct = new Map(copies.map((place) => [place.physicalOffset, place]));
+      return areRetriesInDoubt(sends[at]!, [...distinct.values()], evidence);
+    };
+    if (count > 1 && !unproven.includes(name) && !isExcused())
       anomalies.push({ kind: 'duplicate', what: `${name} is in ${count} places` });
     if (lost.has(name) && !listed.has(name)) anomalies.push({ kind: 'unlisted', what: name });
   }

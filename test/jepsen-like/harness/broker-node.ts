@@ -126,8 +126,6 @@ export class BrokerNode {
       ...(keyPath === null ? [] : ['--access-mode', 'enforce', '--access-key-file', keyPath]),
       ...(region === null ? [] : ['--region', region]),
       ...['--disk-reserve-bytes', String(DISK_RESERVE_BYTES)],
-      // The classic workload sends no message twice on purpose, and its checkers allow no duplicate.
-      ...['--classic-repeats', 'drop'],
       ...['--retention-hours', '0', '--auto-create-topics', '--supervised'],
     ];
   }

@@ -81,6 +81,7 @@ function onEntry({ header, body }: WalkedEntry): 'goOn' {
         queueOffset,
         id,
         physicalOffset: advance(physicalOffset, ENTRY_HEADER_SIZE_BYTES + at),
+        bornMs: message.bornTimestampMs,
         bodyCrc: crc32(message.body),
       };
       const name = `${topic}/${queueId}/${queueOffset}`;

@@ -103,6 +103,8 @@ export interface StoredPlace {
   readonly queueOffset: number;
   readonly physicalOffset: number;
   readonly id: string;
+  /** A classic client gives each try its own. */
+  readonly bornMs: number;
   readonly bodyCrc: number | null;
 }
 
