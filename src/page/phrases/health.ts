@@ -20,13 +20,6 @@ export const healthZh: Readonly<Record<keyof typeof HEALTH, string>> = {
   renewCertificates: '更新 tls-cert 和 tls-ca 的文件（docs/tls.md）',
   needsRecordedRetention: '集群已记录保留期设置',
   recordSettings: '请为集群逐项记录：`mq-raft cluster settings set KEY VALUE`',
-  repeatsStillDropped:
-    'classic-repeats 仍是升级前的 drop：Leader 选举不会重复存储重试，但有意再次发送的同一个 Message 对象可能丢失',
-  needsRecordedRepeats: '已为集群记录 classic-repeats 的取值',
-  repeatsDroppedByChoice:
-    'classic-repeats 为 drop，有意再次发送的同一个 Message 对象可能丢失。发送方设置 ONCE_KEY 并执行 `mq-raft topic set TOPIC --once 7d`，即可在没有此风险的情况下避免重复',
-  chooseRepeats:
-    '`mq-raft cluster settings set classic-repeats store`；若没有经典协议应用重复发送同一对象，可设为 `drop`。要安全地避免重复，请在发送时设置属性 ONCE_KEY，并执行 `mq-raft topic set TOPIC --once 7d`',
   needsQuorumMargin: '所有投票成员都存活，且每个集合都还能承受故障',
   restoreVoters: '请逐个恢复或替换缺失的投票成员；不要停止其他节点',
   needsBelowShare: '低于 {setting} 的 {percent} %',

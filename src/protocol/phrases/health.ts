@@ -18,13 +18,6 @@ export const HEALTH = {
   renewCertificates: 'renew the files of tls-cert and tls-ca (docs/tls.md)',
   needsRecordedRetention: 'a retention that the cluster has recorded',
   recordSettings: 'record each for the cluster: `mq-raft cluster settings set KEY VALUE`',
-  repeatsStillDropped:
-    'classic-repeats is drop, as before the upgrade: a leader election stores no retry twice, but a Message object that is sent again on purpose can be lost',
-  needsRecordedRepeats: 'a recorded value of classic-repeats',
-  repeatsDroppedByChoice:
-    'classic-repeats is drop, which can lose a Message object that is sent again on purpose. A topic with `mq-raft topic set TOPIC --once 7d` avoids duplicates without that risk, if its senders set ONCE_KEY',
-  chooseRepeats:
-    '`mq-raft cluster settings set classic-repeats store`, or `drop` if no classic application sends an object twice. To avoid duplicates safely, send the property ONCE_KEY and run `mq-raft topic set TOPIC --once 7d`',
   needsQuorumMargin: 'all voters live, and every voter set tolerates a failure',
   restoreVoters:
     'bring back or replace the voters that are missing, one at a time; stop nothing else',
