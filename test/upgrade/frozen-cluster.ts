@@ -8,6 +8,7 @@ import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { NodeClock } from '../../src/io/node/node-clock.ts';
+import { OBSOLETE_SETTING } from '../../src/protocol/cluster-settings.ts';
 import { MemoryRocketMq } from '../cli/memory-rocketmq.ts';
 import { type Files, filesIn, knownPart, unpack } from '../compat/fixtures.ts';
 import { CommandProcess, jsonLines } from '../interop/helpers/dev-process.ts';
@@ -126,9 +127,10 @@ export class FrozenCluster {
   }
 
   async saysTheSame(question: string, answer: readonly object[]): Promise<void> {
-    const wanted = essenceOf(answer);
-    const said = essenceOf(await this.lines(question));
-    deepEqual(knownPart(withoutNewSettings(said, wanted), wanted), wanted);
+    const wanted = withSettings(essenceOf(answer), (key) => key !== OBSOLETE_SETTING.key);
+    const keys = wanted.flatMap(({ settings = [] }) => settings.map(({ key }) => key));
+    const said = withSettings(essenceOf(await this.lines(question)), (key) => keys.includes(key));
+    deepEqual(knownPart(said, wanted), wanted);
   }
 
   async stop(): Promise<void> {
@@ -211,11 +213,10 @@ export function essenceOf(lines: readonly object[]): readonly Line[] {
   );
 }
 
-function withoutNewSettings(said: readonly Line[], wanted: readonly Line[]): readonly Line[] {
-  const keys = wanted.flatMap(({ settings = [] }) => settings.map(({ key }) => key));
-  return said.map((line) => ({
+function withSettings(lines: readonly Line[], isKept: (key: string) => boolean): readonly Line[] {
+  return lines.map((line) => ({
     ...line,
-    settings: line.settings?.filter(({ key }) => keys.includes(key)),
+    ...(line.settings && { settings: line.settings.filter(({ key }) => isKept(key)) }),
   }));
 }
 
