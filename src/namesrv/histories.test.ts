@@ -45,6 +45,12 @@ async function aNameServer(t: TestContext, serveOnly = new Map<string, string>()
     register: (node: Registration, standing: Standing) =>
       client.register({ ...node, sequence: ++sequence, standing }, TIMEOUT_MS),
     leave: (node: Registration) => client.unregister({ ...node, sequence: ++sequence }, TIMEOUT_MS),
+    /** The nodes in the list of groups, and then those in the routes. */
+    routed: async () => {
+      const { groups } = await client.routes(['orders'], TIMEOUT_MS);
+      const all = [...(await client.groups(TIMEOUT_MS)), ...groups];
+      return all.flatMap(({ nodes }) => nodes.map(({ addresses }) => addresses.raft));
+    },
     served: async () => (await client.groups(TIMEOUT_MS)).map(({ cluster }) => cluster),
   };
 }
@@ -163,4 +169,61 @@ test('a broker replaces no history of another cluster, nor one that the operator
   const chosen = await aNameServer(t, new Map([['broker-a', 'live']]));
   await chosen.register(SIBLING, 'new');
   equal((await chosen.register(LIVE, 'new')).kind, 'recorded');
+});
+
+/** A node of the cluster `live`, in the Raft group of these nodes. A letter after the id names another store of it. */
+function aMember(name: string, term: number, ...others: readonly string[]): Registration {
+  const memberOf = (each: string) => ({ nodeId: NodeId(each.slice(0, 2)), storeUuid: each });
+  const members = [name, ...others].map(memberOf);
+  return { ...aNode('live', name, 4), ...memberOf(name), term: Term(term), members };
+}
+
+const following = (node: Registration): Registration => ({ ...node, claimsLeadership: false });
+
+test('of two Raft groups with the same names the second is in no answer, whatever its term', async (t) => {
+  const rivals = [
+    [aMember('n1', 1)],
+    [aMember('n1', 9)],
+    [aMember('n0b', 9)],
+    [following(aMember('n2', 9, 'n1')), aMember('n1', 9, 'n2')],
+    [{ ...aMember('n0', 1), addresses: COPY.addresses }],
+    // Before 0.7.0 a node lists no members.
+    [{ ...aNode('live', 'n1', 4), term: Term(1) }],
+  ];
+  for (const nodes of rivals) {
+    const { leave, register, routed } = await aNameServer(t);
+    const master = aMember('n0', 1);
+    await register(master, 'new');
+    for (const node of nodes) equal((await register(node, 'new')).kind, 'claimRefused');
+    deepEqual(await routed(), ['n0:10912', 'n0:10912']);
+    const rival = nodes.at(-1)!;
+    const text = `live at node ${rival.nodeId} (${rival.addresses.raft})`;
+    deepEqual(await register(master, 'served'), { kind: 'recorded', rivals: [text] });
+    await leave(rival);
+    deepEqual(await register(master, 'served'), { kind: 'recorded' });
+  }
+});
+
+test('a node of another Raft group leaves the routes when a leader registers, and never inherits the name', async (t) => {
+  const { leave, register, routed } = await aNameServer(t);
+  await register(following(aMember('n1', 0)), 'new');
+  await register(aMember('n0', 1), 'new');
+  deepEqual(await routed(), ['n0:10912', 'n0:10912']);
+  await leave(aMember('n0', 1));
+  equal((await register(aMember('n1', 1), 'outclaimed')).kind, 'claimRefused');
+  deepEqual(await routed(), []);
+});
+
+test('a group stays one history while its members change, and may be founded again in its place', async (t) => {
+  const { register } = await aNameServer(t);
+  const n1 = aMember('n1', 1);
+  const added = [...n1.members!, { nodeId: NodeId('n2'), storeUuid: '' }];
+  const again = { ...aMember('n3b', 1), addresses: aMember('n3', 1).addresses };
+  const joiner = {
+    ...following(aMember('n2', 1)),
+    members: [{ nodeId: n1.nodeId, storeUuid: '' }],
+  };
+  const steps = [{ ...n1, members: added }, joiner, aMember('n3', 2, 'n1')];
+  for (const node of [...steps, again])
+    deepEqual(await register(node, 'new'), { kind: 'recorded' });
 });

@@ -99,7 +99,7 @@ test('refusals of claims and old sequences reach the broker', async (t) => {
   });
   deepEqual(
     events.map(({ kind }) => kind),
-    ['nodeJoined', 'masterChanged', 'nodeJoined', 'claimRefused'],
+    ['nodeJoined', 'masterChanged', 'claimRefused'],
   );
 });
 

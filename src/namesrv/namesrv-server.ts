@@ -93,7 +93,7 @@ export type NameServerEvent =
       readonly master: NodeId | null;
       readonly term: Term;
     }
-  /** `sameTerm` needs an operator: two nodes claim to lead the same term of one group. */
+  /** All but `lowerTerm` need an operator: two histories claim one name. */
   | {
       readonly kind: 'claimRefused';
       readonly node: NodeName;
@@ -222,14 +222,20 @@ class NameServerService {
     for (const node of [...standing.dropped, ...this.#lost.learn(registration)])
       this.#onEvent({ kind: 'nodeLeft', node: nameOf(node), why: 'superseded' });
     const outcome = this.#table.register(registration, this.#clock.monotonicMs());
-    if (isNew) this.#onEvent({ kind: 'nodeJoined', node: nameOf(registration) });
-    if (outcome.kind === 'claimRefused') {
+    if (isNew && outcome.kind === 'recorded')
+      this.#onEvent({ kind: 'nodeJoined', node: nameOf(registration) });
+    const isNews = registration.claimsLeadership && registration.standing !== 'outclaimed';
+    if (outcome.kind === 'claimRefused' && isNews) {
       const { term } = registration;
       this.#onEvent({ ...outcome, node: nameOf(registration), term });
     }
     this.#tellMaster(registration);
     if (outcome.kind !== 'recorded') return outcome;
-    return { ...outcome, rivals: this.#histories.refusedAs(registration.group) };
+    const rival = this.#table.rivalOf(registration);
+    const twins = rival
+      ? [`${rival.cluster} at node ${rival.nodeId} (${rival.addresses.raft})`]
+      : [];
+    return { ...outcome, rivals: [...this.#histories.refusedAs(registration.group), ...twins] };
   }
 
   #refuseHistory(

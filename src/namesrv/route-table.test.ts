@@ -29,7 +29,7 @@ test('the highest leader claim names the master', () => {
   equal(masterIn(table), n2);
 });
 
-test('a claim of a lower term is refused but its addresses count', () => {
+test('a claim of a lower term is refused, and its node is in no route', () => {
   const table = tableWith({ nodeId: n1, term: Term(4), claimsLeadership: true });
   const outcome = table.register(
     aRegistration({ nodeId: n2, storeUuid: 'uuid-n2', term: Term(3), claimsLeadership: true }),
@@ -42,7 +42,7 @@ test('a claim of a lower term is refused but its addresses count', () => {
     highestNodeId: n1,
   });
   equal(masterIn(table), n1);
-  equal(table.groups(0)[0]?.nodes[1]?.addresses.grpc, '127.0.0.1:2');
+  equal(table.groups(0)[0]?.nodes.length, 1);
 });
 
 test('of two nodes that claim one term the second is refused, also after the first took it back', () => {
@@ -181,7 +181,14 @@ function modelOf(steps: readonly Step[]): { living: readonly string[]; master: s
     else if (step.kind === 'register') {
       const { nodeId, sequence } = step.registration;
       const isNews = !isLiving(nodeId) || sequence > lastOf(nodeId)!.registration.sequence;
-      if (isNews) life.push({ registration: step.registration, atMs: nowMs });
+      const said = { registration: step.registration, atMs: nowMs };
+      const { claimsLeadership, term } = step.registration;
+      const beats = ({ registration: earlier }: Said) =>
+        earlier.claimsLeadership &&
+        (earlier.term > term || (earlier.term === term && earlier.nodeId !== nodeId));
+      const last = lastOf(nodeId);
+      if (isNews && !(claimsLeadership && life.some(beats))) life.push(said);
+      else if (isNews && last !== undefined) removed.add(last);
     } else {
       const { nodeId, sequence, term } = step.unregistration;
       const last = lastOf(nodeId);

@@ -8,6 +8,7 @@
  *   however recent it is.
  * - If two nodes claim one term, the first stays and the second is refused: something is very wrong (a cloned
  *   directory, two clusters under one name), and changing masters would hide it.
+ * - A node whose claim is refused is in no route, and neither is one of another Raft group than the highest claim's.
  * - A node's calls are ordered by their sequence numbers: a late call changes nothing.
  * - The highest claim is remembered as long as the group has a registered node.
  *
@@ -17,6 +18,7 @@
 import type { NodeId } from '../base/units.ts';
 import { Term } from '../base/units.ts';
 import type {
+  ClaimRefusal,
   GroupRoute,
   NodeName,
   RegisterOutcome,
@@ -26,6 +28,7 @@ import type {
   Unregistration,
 } from '../protocol/nodes/name-server.ts';
 import { SILENCE_MS_MAX } from './limits.ts';
+import { isSameGroup } from './same-group.ts';
 
 type GroupName = Pick<NodeName, 'cluster' | 'group'>;
 
@@ -34,7 +37,9 @@ interface Group {
   readonly group: string;
   readonly nodes: Map<NodeId, RegisteredNodeState>;
   /** Highest leader claim ever accepted; outlives the node that made it. */
-  claim: { readonly term: Term; readonly nodeId: NodeId; readonly storeUuid: string } | null;
+  claim: Registration | null;
+  /** The last leader of another history that was refused. */
+  rival: RegisteredNodeState | null;
 }
 
 interface RegisteredNodeState {
@@ -101,23 +106,51 @@ export class RouteTable {
     return dropped;
   }
 
-  /** The addresses and topics count even if the claim is refused: the node is there and serves. */
+  /** The leader of another history that claims these names; null if there is none. */
+  rivalOf(name: GroupName): Registration | null {
+    return this.#groups.get(keyOf(name))?.rival?.registration ?? null;
+  }
+
   register(registration: Registration, nowMs: number): RegisterOutcome {
+    if (isFoundedAgain(this.#groups.get(keyOf(registration)), registration))
+      this.drop(registration);
+    const claim = this.#groups.get(keyOf(registration))?.claim ?? null;
+    // A refused history does not inherit the name while the served one, or this name server, restarts.
+    const isForeign =
+      claim === null ? registration.standing === 'outclaimed' : !isSameGroup(claim, registration);
+    if (isForeign) return this.#refuse(registration, 'otherHistory', nowMs);
     const group = this.#groupFor(registration);
     const known = group.nodes.get(registration.nodeId);
     if (known !== undefined && registration.sequence <= known.registration.sequence) {
       return { kind: 'stale', sequenceSeen: known.registration.sequence };
     }
+    const why = refusalOf(claim, registration);
+    if (why !== null) return this.#refuse(registration, why, nowMs);
     this.#lastSaid = null;
     if (known === undefined) this.#nodeCount++;
-    const outcome = registration.claimsLeadership ? considerClaim(group, registration) : RECORDED;
     group.nodes.set(registration.nodeId, { registration, heardAtMs: nowMs });
-    return outcome;
+    if (isSamePlace(group.rival?.registration, registration)) group.rival = null;
+    if (registration.claimsLeadership) {
+      group.claim = registration;
+      this.dropNodes(registration, (node) => !isSameGroup(registration, node));
+    }
+    return { kind: 'recorded' };
+  }
+
+  #refuse(registration: Registration, why: ClaimRefusal, nowMs: number): RegisterOutcome {
+    const group = this.#groups.get(keyOf(registration));
+    const { term: highestTerm, nodeId: highestNodeId } = group?.claim ?? registration;
+    // A lower term is a leader that has not heard of its successor yet.
+    if (group !== undefined && registration.claimsLeadership && why !== 'lowerTerm')
+      group.rival = { registration, heardAtMs: nowMs };
+    this.dropNodes(registration, (node) => isSamePlace(node, registration));
+    return { kind: 'claimRefused', why, highestTerm, highestNodeId };
   }
 
   /** @returns false when there is nothing to remove, or something newer was registered since. */
   unregister(unregistration: Unregistration): boolean {
     const group = this.#groups.get(keyOf(unregistration));
+    if (group?.rival?.registration.storeUuid === unregistration.storeUuid) group.rival = null;
     const known = group?.nodes.get(unregistration.nodeId)?.registration;
     if (group === undefined || known === undefined) return false;
     if (known.storeUuid !== unregistration.storeUuid) return false;
@@ -131,6 +164,7 @@ export class RouteTable {
   expire(nowMs: number): readonly NodeName[] {
     const expired: NodeName[] = [];
     for (const group of this.#groups.values()) {
+      if (nowMs - (group.rival?.heardAtMs ?? nowMs) >= SILENCE_MS_MAX) group.rival = null;
       for (const [nodeId, node] of group.nodes) {
         if (nowMs - node.heardAtMs < SILENCE_MS_MAX) continue;
         this.#remove(group, nodeId);
@@ -184,7 +218,8 @@ export class RouteTable {
     const key = keyOf(name);
     const existing = this.#groups.get(key);
     if (existing !== undefined) return existing;
-    const group = { cluster: name.cluster, group: name.group, nodes: new Map(), claim: null };
+    const names = { cluster: name.cluster, group: name.group };
+    const group = { ...names, nodes: new Map(), claim: null, rival: null };
     this.#groups.set(key, group);
     return group;
   }
@@ -198,22 +233,23 @@ export class RouteTable {
   }
 }
 
-const RECORDED: RegisterOutcome = { kind: 'recorded' };
+function refusalOf(highest: Registration | null, node: Registration): ClaimRefusal | null {
+  if (highest === null || !node.claimsLeadership || node.term > highest.term) return null;
+  const isSameStore = node.nodeId === highest.nodeId && node.storeUuid === highest.storeUuid;
+  // A process that has moved claims a higher term, so this is a copy that runs beside its original.
+  if (isSameStore && !isSamePlace(highest, node) && node.members) return 'otherHistory';
+  if (node.term < highest.term) return 'lowerTerm';
+  return isSameStore ? null : 'sameTerm';
+}
 
-function considerClaim(group: Group, { term, nodeId, storeUuid }: Registration): RegisterOutcome {
-  const highest = group.claim;
-  if (highest === null || term > highest.term) {
-    group.claim = { term, nodeId, storeUuid };
-    return RECORDED;
-  }
-  const ofTheSame = nodeId === highest.nodeId && storeUuid === highest.storeUuid;
-  if (term === highest.term && ofTheSame) return RECORDED;
-  return {
-    kind: 'claimRefused',
-    why: term === highest.term ? 'sameTerm' : 'lowerTerm',
-    highestTerm: highest.term,
-    highestNodeId: highest.nodeId,
-  };
+function isSamePlace(one: Registration | undefined, other: Registration): boolean {
+  return one?.nodeId === other.nodeId && one.addresses.raft === other.addresses.raft;
+}
+
+/** Another history leads where a node of the served one was: that was killed, and its directories are gone. */
+function isFoundedAgain(group: Group | undefined, node: Registration): boolean {
+  if (!group?.claim || !node.claimsLeadership || isSameGroup(group.claim, node)) return false;
+  return isSamePlace(group.nodes.get(node.nodeId)?.registration, node);
 }
 
 function masterOf(group: Group): NodeId | null {

@@ -269,6 +269,18 @@ test('a refused claim is an event, once for each rival', async () => {
   equal(events.filter(({ kind }) => kind === 'claimRefused').length, 1);
 });
 
+test('a leader that meets another history reports the conflict, and says so from then on', async () => {
+  const { clock, replica, nameServer, start } = aRegistration();
+  const highest = { highestTerm: Term(1), highestNodeId: NodeId('n0') };
+  nameServer.answer = { kind: 'claimRefused', why: 'otherHistory', ...highest };
+  const registration = start();
+  replica.lead(2);
+  await clock.advanceSettling(2 * REGISTER_RETRY_DELAY_MS);
+  equal(registration.nameConflict()?.refusedByCount, 1);
+  equal(registration.isServed(), false);
+  equal(nameServer.heard.at(-1)?.standing, 'outclaimed');
+});
+
 test('close() unregisters with the newest sequence and leaves no timer', async () => {
   const { clock, nameServer, start } = aRegistration();
   const registration = start();

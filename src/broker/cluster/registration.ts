@@ -16,6 +16,7 @@ import {
   type ClassicPort,
   historyRefusalText,
   lostText,
+  outclaimedText,
   type RegisterOutcome,
   type Registration,
   type Roster,
@@ -126,13 +127,9 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   replica.onRoleChange(tellAll);
   replica.onLeadership(tellAll);
   options.freshness?.onStaleChange(tellAll);
-  let wasUnlisted = isUnlisted(replica);
   replica.onApplied((entry, results) => {
-    if (entry.type === 'config' && isUnlisted(replica) !== wasUnlisted) {
-      wasUnlisted = !wasUnlisted;
+    if (entry.type === 'config' || results.some(({ kind }) => GROUP_RESULTS.includes(kind)))
       tellAll();
-    }
-    if (results.some(({ kind }) => GROUP_RESULTS.includes(kind))) tellAll();
     if (results.some(({ kind }) => TOPIC_RESULTS.includes(kind))) {
       for (const link of links) link.tellTopics();
     }
@@ -144,9 +141,7 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   return {
     nameConflict: () => conflictOf(links),
     unreached: () => links.filter(({ isReached }) => !isReached).map(({ address }) => address),
-    isServed: () =>
-      links.some(({ standing }) => standing === 'served') &&
-      links.every(({ standing }) => standing !== 'refused'),
+    isServed: () => links.some(({ standing }) => standing === 'served') && !links.some(isRefused),
     moveTo: (addresses) => {
       if (closing !== null) return;
       const gone = links.filter(({ address }) => !addresses.includes(address));
@@ -168,9 +163,13 @@ function isUnlisted(replica: RegistrationOptions['replica']): boolean {
   return !servesClients(membership.membership, nodeId);
 }
 
+function isRefused({ standing }: Link): boolean {
+  return standing === 'refused' || standing === 'outclaimed';
+}
+
 function conflictOf(links: readonly Link[]): NameConflict | undefined {
   const troubled = links.filter(({ conflict }) => conflict !== '');
-  const refusing = troubled.filter(({ standing }) => standing === 'refused');
+  const refusing = troubled.filter(isRefused);
   const first = refusing[0] ?? troubled[0];
   if (first === undefined) return undefined;
   const rivalledAtCount = troubled.length - refusing.length;
@@ -319,8 +318,9 @@ class Link {
       this.#sequence.skipTo(outcome.sequenceSeen);
       return REGISTER_RETRY_DELAY_MS;
     }
-    if (outcome.kind === 'claimRefused') this.#noteRefusal(outcome);
-    return REGISTER_INTERVAL_MS;
+    if (outcome.kind !== 'claimRefused') return REGISTER_INTERVAL_MS;
+    this.#noteRefusal(registration, outcome);
+    return REGISTER_RETRY_DELAY_MS;
   }
 
   #beginPause(pauseMs: number): void {
@@ -339,7 +339,7 @@ class Link {
     const why = text === '' ? '' : `name server ${nameServer} ${text}`;
     const isNews = why !== '' && why !== this.conflict;
     [this.standing, this.conflict] = [standing, why];
-    const kind = standing === 'refused' ? 'historyRefused' : 'rivalRefused';
+    const kind = isRefused(this) ? 'historyRefused' : 'rivalRefused';
     if (isNews) this.#options.onEvent?.({ kind, nameServer, why });
   }
 
@@ -351,7 +351,16 @@ class Link {
     else this.#options.onEvent?.({ kind: 'nameServerLost', nameServer, why });
   }
 
-  #noteRefusal(outcome: Extract<RegisterOutcome, { kind: 'claimRefused' }>): void {
+  #noteRefusal(
+    registration: Registration,
+    outcome: Extract<RegisterOutcome, { kind: 'claimRefused' }>,
+  ): void {
+    // A new member is refused for a moment, until its leader has listed it.
+    if (!registration.claimsLeadership) return;
+    if (outcome.why !== 'lowerTerm') {
+      this.#noteConflict('outclaimed', outclaimedText(registration));
+      return;
+    }
     if (this.#refusedTerm === outcome.highestTerm) return;
     this.#refusedTerm = outcome.highestTerm;
     this.#options.onEvent?.({
@@ -372,12 +381,17 @@ class Link {
     const leadership = replica.leadership();
     const said = this.#unregistration();
     const roster = this.#options.roster?.() ?? null;
+    const { members } = replica.status().membership.membership;
     const revoked = this.#options.revoked?.() ?? [];
     return {
       ...said,
       term: leadership?.term ?? said.term,
       claimsLeadership: leadership !== null,
       standing: this.standing,
+      members: members.map(({ nodeId, storeUuid }) => ({
+        nodeId,
+        storeUuid: nodeId === said.nodeId ? said.storeUuid : (storeUuid ?? ''),
+      })),
       ...(roster !== null && { roster }),
       ...(revoked.length > 0 && { revoked }),
       addresses,

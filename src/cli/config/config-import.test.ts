@@ -7,7 +7,7 @@ import { MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.t
 function aTerminal(): MemoryTerminal {
   const terminal = new MemoryTerminal((_, address) => reportOf(address));
   terminal.inputs.set('conf/broker.conf', [
-    Buffer.from('brokerId=1\nbroker'),
+    Buffer.from('dLegerSelfId=n1\nbroker'),
     Buffer.from('Name=b'),
   ]);
   return terminal;
@@ -90,6 +90,29 @@ test('a value that is not taken as it stands is marked with the cause', async ()
     match(text, setting);
     match(told, want);
   }
+});
+
+test('a replica of another broker founds no broker group of its own', async () => {
+  for (const file of ['brokerId=1', 'brokerRole = SLAVE', 'enableControllerMode=true']) {
+    const { exit, told, terminal } = await imported(`brokerName=b\n${file}`);
+    deepEqual([exit, terminal.files.size], [4, 0]);
+    match(told, /line 2: .*--members/);
+  }
+  equal((await imported('brokerId=1\ndLegerSelfId=n1\ndLegerPeers=n1-h:1')).exit, 0);
+});
+
+test('a master and its slave become one broker group with --members', async () => {
+  const members = ['--members', 'n0=10.0.0.1:10912,n1=10.0.0.2:10913'];
+  for (const [file, want] of [
+    ['brokerId=0', /^node-id: n0$[\s\S]*^raft: 0.0.0.0:10912$/m],
+    ['brokerId=1\nbrokerRole=SLAVE', /^node-id: n1$[\s\S]*^raft: 0.0.0.0:10913$/m],
+  ] as const) {
+    const { text } = await imported(file, ...members);
+    match(text, want);
+    match(text, /^members:\n {2}n0: 10.0.0.1:10912\n {2}n1: 10.0.0.2:10913$/m);
+  }
+  equal((await imported('brokerId=2', ...members)).exit, 4);
+  equal((await imported('brokerId=1', '--members', 'n1')).exit, 2);
 });
 
 test('a file of another kind is refused', async () => {

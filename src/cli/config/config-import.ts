@@ -11,11 +11,13 @@ import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
 import { type Problem, problemText } from '../../config/problem.ts';
 import { settle } from '../../config/resolve-settings.ts';
 import {
+  type ImportChoice,
   type Imported,
   type ImportedSetting,
   type ImportedWord,
   importBroker,
   importNamesrv,
+  MembersNeeded,
   NameNeeded,
 } from '../../config/rocketmq/import.ts';
 import { importPlainAcl, isPlainAcl } from '../../config/rocketmq/plain-acl.ts';
@@ -39,6 +41,7 @@ interface ImportOptions extends ImportTarget {
   readonly dataDir: string;
   readonly clusterId?: string;
   readonly groupId?: string;
+  readonly members?: ImportChoice['members'];
 }
 
 export const configImportVerb: Verb = {
@@ -47,10 +50,12 @@ export const configImportVerb: Verb = {
   description: 'convert a broker.conf, namesrv.conf or plain_acl.yml of RocketMQ',
   help: `Reports how each key is translated. RocketMQ's own files are left alone.
 The accounts of a plain_acl.yml become a file for \`mq-raft definitions apply\`.
+A master and its slaves become one broker group: import each file with the same --members.
 
 Examples:
   mq-raft config import /opt/rocketmq/conf/broker.conf --dry-run
   mq-raft config import broker.conf --node-id n1 --out /etc/mq-raft/n1.yaml
+  mq-raft config import slave.conf --members n0=mq0:10912,n1=mq1:10912,n2=mq2:10912
   mq-raft config import namesrv.conf
   mq-raft config import plain_acl.yml`,
   build: (command, run) =>
@@ -60,6 +65,7 @@ Examples:
       .option('--node-id <name>', 'name of the node (default: dLegerSelfId, or n and brokerId)')
       .option('--cluster-id <id>', 'instead of brokerClusterName', parseName('--cluster-id'))
       .option('--broker-group, --group-id <id>', 'instead of brokerName', parseGroupId)
+      .option('--members <id=host:port,...>', 'all nodes of the broker group', parseMembers)
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
       .option('--out <file>', 'output file (default: NODE.yaml, namesrv.yaml or users.yaml)')
       .option('--dry-run', 'print it instead')
@@ -138,7 +144,7 @@ function importedBroker(
   properties: readonly Property[],
   options: ImportOptions,
 ): Imported {
-  const { clusterId, groupId, dataDir: dataDirectory } = options;
+  const { clusterId, groupId, members, dataDir: dataDirectory } = options;
   const nodeId = options.nodeId === undefined ? null : nodeIdOf(options.nodeId);
   try {
     return importBroker(properties, {
@@ -146,8 +152,17 @@ function importedBroker(
       dataDirectory,
       ...(clusterId !== undefined && { clusterId }),
       ...(groupId !== undefined && { groupId }),
+      ...(members !== undefined && { members }),
     });
   } catch (error) {
+    if (error instanceof MembersNeeded) {
+      throw new CliError({
+        exit: CLI_EXIT.refused,
+        what: 'config import: refused, nothing was written',
+        why: printable(`${path} ${error.message}`),
+        todo: "import every file of this broker name, the master's too, with the same --members n0=HOST:10912,n1=HOST:10912,... (a node's id is n and its brokerId, or --node-id). If the master runs already, add this machine with mq-raft member add",
+      });
+    }
     if (!(error instanceof NameNeeded)) throw error;
     throw new CliError({
       exit: CLI_EXIT.refused,
@@ -159,6 +174,15 @@ function importedBroker(
 }
 
 const NAME_FORM = '1 to 64 of A-Z a-z 0-9 _ -';
+
+function parseMembers(text: string): ImportChoice['members'] {
+  return text.split(',').map((member) => {
+    const [, nodeId, raftAddress] = /^([^=]+)=(.+:\d+)$/.exec(member) ?? [];
+    if (nodeId === undefined || raftAddress === undefined)
+      throw usageError(`--members: '${member}' is not ID=HOST:PORT`);
+    return { nodeId: nodeIdOf(nodeId), raftAddress };
+  });
+}
 
 function parseName(option: string): (text: string) => string {
   return (text) => {

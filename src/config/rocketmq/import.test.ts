@@ -119,7 +119,10 @@ test('whatever the file says, what comes out is a valid configuration', () => {
   fc.assert(
     fc.property(fc.array(anyProperty), (pairs) => {
       const text = pairs.map(([word, value]) => `${word}=${value}`).join('\n');
-      const imported = broker(text);
+      const members = [{ nodeId: 'n0', raftAddress: 'h:1' }];
+      const isReplica = /^(brokerId|enableControllerMode)=/m.test(text);
+      const choice = isReplica ? { ...CHOICE, nodeId: 'n0', members } : CHOICE;
+      const imported = importBroker(propertiesOf(text), choice);
       equal(imported.words.length, new Set(pairs.map(([word]) => word)).size);
       const file = parseConfigFile('n.yaml', stringify(settingsOf(imported)));
       const settled = settle(BROKER_SETTINGS, { flags: {}, variables: {}, file });

@@ -47,6 +47,8 @@ export interface ImportChoice {
   readonly nodeId: string | null;
   readonly clusterId?: string;
   readonly groupId?: string;
+  /** The founders, if the operator names them. */
+  readonly members?: readonly { readonly nodeId: string; readonly raftAddress: string }[];
   /** Parent of the nodes' data directories. */
   readonly dataDirectory: string;
 }
@@ -61,6 +63,11 @@ export class NameNeeded extends Error {
   }
 }
 
+/** The file is that of one replica among several, and does not name the others. `message` says what shows that. */
+export class MembersNeeded extends Error {
+  override readonly name = 'MembersNeeded';
+}
+
 const ACCESS_WORDS = ['aclEnable', 'authenticationEnabled', 'authorizationEnabled'];
 const NAME_LENGTH_MAX = 64;
 const NAMESRV_PORT = 9_876;
@@ -69,14 +76,11 @@ const DAY_SECONDS = 86_400;
 const CLUSTER_NAME = 'DefaultCluster';
 const GROUP_NAME = 'broker-a';
 
-/** @throws NameNeeded */
+/** @throws NameNeeded, MembersNeeded */
 export function importBroker(properties: readonly Property[], choice: ImportChoice): Imported {
   const file = new GivenFile(BROKER_SETTINGS, properties);
-  const peers = file.list('dLegerPeers').map((peer) => {
-    const cut = peer.indexOf('-');
-    return [peer.slice(0, cut), peer.slice(cut + 1)] as const;
-  });
   const nodeId = choice.nodeId ?? file.text('dLegerSelfId') ?? `n${file.number('brokerId') ?? 0}`;
+  const peers = peersOf(file, nodeId, choice);
   const port = file.port('listenPort') ?? REMOTING_PORT;
   const peer = peers.find(([id]) => id === nodeId)?.[1];
   const host = file.text('brokerIP1') ?? (peer === undefined ? LOOPBACK : hostOf(peer));
@@ -113,11 +117,41 @@ export function importBroker(properties: readonly Property[], choice: ImportChoi
     ...(peers.length > 0
       ? []
       : [
-          'it founds a broker group with one node; for three, list all of them in `members` of each file, or add them later: mq-raft member add',
+          'it founds a broker group with one node; if it has slaves, import every file with the same --members, or add nodes later: mq-raft member add',
         ]),
   ];
   return file.imported(notes);
 }
+
+/** A replica that founded a broker group alone would keep a second log under its master's name. */
+function peersOf(
+  file: GivenFile,
+  nodeId: string,
+  { members }: ImportChoice,
+): readonly (readonly [nodeId: string, raftAddress: string])[] {
+  if (members !== undefined) {
+    if (members.some((member) => member.nodeId === nodeId))
+      return members.map((member) => [member.nodeId, member.raftAddress]);
+    throw new MembersNeeded(`is node ${nodeId}, which --members does not name`);
+  }
+  const peers = file.list('dLegerPeers').map((peer) => {
+    const cut = peer.indexOf('-');
+    return [peer.slice(0, cut), peer.slice(cut + 1)] as const;
+  });
+  const word = Object.keys(REPLICA_VALUES).find((each) =>
+    REPLICA_VALUES[each]?.test(file.text(each) ?? ''),
+  );
+  if (peers.length > 0 || word === undefined) return peers;
+  throw new MembersNeeded(
+    `line ${file.lineOf(word)}: ${word}=${file.text(word)} makes it one of several replicas, and alone it would keep a second log under the same broker name`,
+  );
+}
+
+const REPLICA_VALUES: Readonly<Record<string, RegExp>> = {
+  brokerRole: /^slave$/i,
+  brokerId: /^-?0*[1-9]\d*$/,
+  enableControllerMode: /^true$/i,
+};
 
 /** @returns the steps that are left to the operator */
 function setAccess(file: GivenFile): readonly string[] {
@@ -240,6 +274,10 @@ class GivenFile {
     return value === '' ? null : value;
   }
 
+  lineOf(word: string): number | undefined {
+    return this.#properties.get(word)?.line;
+  }
+
   #whole(word: string): string {
     return this.#properties.get(word)?.value.trim() ?? '';
   }
@@ -314,8 +352,7 @@ class GivenFile {
   ): void {
     const given = chosen ?? this.text(word) ?? standard;
     const odd = given.length > NAME_LENGTH_MAX ? `${given.length} characters` : nonAsciiIn(given);
-    if (odd !== null)
-      throw new NameNeeded(key, `line ${this.#properties.get(word)?.line}: ${word} has ${odd}`);
+    if (odd !== null) throw new NameNeeded(key, `line ${this.lineOf(word)}: ${word} has ${odd}`);
     const isKept = key === 'group-id' && BROKER_GROUP_NAME.test(given);
     const name = isKept ? given : given.replace(/[^\w-]/g, '-');
     if (name !== given) this.warn(word, `renamed from '${given}'; --${key} chooses another name`);

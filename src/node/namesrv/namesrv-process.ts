@@ -59,7 +59,7 @@ function logEvent(logger: Logger, event: NameServerEvent): void {
       else
         logger.error(
           fields,
-          'Two nodes claim one term: a directory was copied, or two clusters share a name',
+          'Two histories claim one broker name: a directory was copied, or two clusters share a name',
         );
       return;
     }

@@ -56,7 +56,7 @@ export const healthZh: Readonly<Record<keyof typeof HEALTH, string>> = {
   milliseconds: '{ms} 毫秒',
   useNtp: '请用 NTP 校准其时钟（docs/failure-modes.md）',
   notMeasured: '<what>：尚未测量',
-  needsOneClusterId: '每个 Broker 名称只对应一个集群 ID',
+  needsOneClusterId: '每个 Broker 名称只对应一份历史',
   stopObsoleteGroup:
     '请停止过时的组，或为它配置单独的 NameServer；可在 NameServer 上用 serve-only 选择（docs/operations/backup.md）',
   pausedSinceRestore: '自恢复以来一直暂停：<paused>',

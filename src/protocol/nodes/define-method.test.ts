@@ -240,7 +240,16 @@ const SAMPLES: Record<string, readonly [requests: Sample[], responses: Sample[]]
   ],
   '/mqraft.NameServer/Register': [
     [
-      [{ ...registration, classic, standing: 'served', roster, revoked: ['a'.repeat(64)] }],
+      [
+        {
+          ...registration,
+          classic,
+          standing: 'served',
+          roster,
+          revoked: ['a'.repeat(64)],
+          members: [{ nodeId: 'n1', storeUuid: 'u' }],
+        },
+      ],
       [
         registration,
         {
@@ -248,6 +257,7 @@ const SAMPLES: Record<string, readonly [requests: Sample[], responses: Sample[]]
           classic: undefined,
           roster: undefined,
           revoked: undefined,
+          members: undefined,
         },
       ],
     ],

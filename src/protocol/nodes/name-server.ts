@@ -1,6 +1,7 @@
 /** What brokers register with a name server, and the routes that it returns. */
 import { unreachable } from '../../base/assert.ts';
 import { NODE_ID, NodeId, Term } from '../../base/units.ts';
+import { MEMBER_COUNT_MAX } from '../../raft/membership.ts';
 import { listOf, optional, term, word } from '../requests/call-fields.ts';
 import { FINGERPRINT, REVOKED_CERTIFICATES_MAX } from '../requests/certificates.ts';
 import {
@@ -37,21 +38,25 @@ export type Unregistration = ValueIn<typeof unregistration>;
 export type KeysKnown = ValueIn<typeof keysKnown>;
 export type GroupRoute = ValueIn<typeof groupRoute>;
 
-/** What a name server last answered to a process. `new`: nothing yet. */
-const STANDINGS = ['new', 'served', 'refused'] as const;
+/** What a name server last answered to a process. `new`: nothing yet. `outclaimed`: its claim met `otherHistory`. */
+const STANDINGS = ['new', 'served', 'refused', 'outclaimed'] as const;
 export type Standing = (typeof STANDINGS)[number];
 
-/** `lowerTerm`: another claim has a higher term. `sameTerm`: another node claimed this very term. */
-export type ClaimRefusal = 'lowerTerm' | 'sameTerm';
+/**
+ * `lowerTerm`: another claim has a higher term. `sameTerm`: another node claimed this very term. `otherHistory`: the
+ * leader of these names belongs to another Raft group. Only a node that lists its members gets that, leader or not.
+ */
+export type ClaimRefusal = 'lowerTerm' | 'sameTerm' | 'otherHistory';
 
 export type RegisterOutcome =
-  /** `rivals`: cluster ids that are refused under the same broker name. */
+  /** `rivals`: the histories that are refused under the same broker name. */
   | { readonly kind: 'recorded'; readonly rivals?: readonly string[] }
   /**
    * `served`: the cluster id that counts under this broker name; null: none. `isReplaced`: the caller's history is refused
    * for good.
    */
   | { readonly kind: 'historyRefused'; readonly served: string | null; readonly isReplaced?: true }
+  /** The node is in no route. */
   | {
       readonly kind: 'claimRefused';
       readonly why: ClaimRefusal;
@@ -78,6 +83,10 @@ export interface Routes {
 export function historyRefusalText({ cluster, group }: NodeName, served: string | null): string {
   const why = served === null ? 'it was refused before' : `it serves ${group} of ${served}`;
   return `refuses ${group} of ${cluster}: ${why}. If ${cluster} counts, restart the name servers with --serve-only ${group}=${cluster}`;
+}
+
+export function outclaimedText({ cluster, group, nodeId }: NodeName): string {
+  return `refuses ${group} of ${cluster} at node ${nodeId}: other nodes were founded under the same names, and keep another log. Stop the ones that must not serve; if those are the others, restart the name servers and this node`;
 }
 
 export function lostText(group: string, witness: string): string {
@@ -198,9 +207,13 @@ const registration = wireMessage({
   roster: field(20, optional(roster)),
   /** The fingerprints of the cluster's revoked certificates; absent if there are none. */
   revoked: field(21, optional(listOf(text))),
+  /** The node's Raft group, with an empty uuid for a store that is not recorded yet. Absent before 0.7.0. */
+  members: field(22, optional(list({ nodeId: field(1, nodeId), storeUuid: field(2, text) }))),
 }).checked((node) => {
   checkNode(node);
-  const { topics, classic, revoked = [] } = node;
+  const { topics, classic, revoked = [], members = [] } = node;
+  requireValid(members.length <= MEMBER_COUNT_MAX, 'Cannot decode members: too many');
+  for (const { storeUuid } of members) requireLength(storeUuid, 'store_uuid', 0);
   requireValid(
     revoked.length <= REVOKED_CERTIFICATES_MAX && revoked.every((each) => FINGERPRINT.test(each)),
     'Cannot decode revoked: not a list of fingerprints',
@@ -265,7 +278,7 @@ function outcomeOf(reply: RegisterReply): RegisterOutcome {
   }
   if (why === '') return { kind: 'recorded', ...(rivals.length > 0 && { rivals }) };
   requireValid(
-    why === 'lowerTerm' || why === 'sameTerm',
+    why === 'lowerTerm' || why === 'sameTerm' || why === 'otherHistory',
     `Cannot decode RegisterReply: claim_refusal is '${why}'`,
   );
   const { highestTerm = Term(0), highestNodeId = '' } = reply;

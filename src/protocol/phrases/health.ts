@@ -55,7 +55,7 @@ export const HEALTH = {
   milliseconds: '{ms} ms',
   useNtp: 'let NTP set its clock (docs/failure-modes.md)',
   notMeasured: '<what>: not measured yet',
-  needsOneClusterId: 'one cluster id for each broker name',
+  needsOneClusterId: 'one history for each broker name',
   stopObsoleteGroup:
     'stop the obsolete broker group, or give it name servers of its own; choose with serve-only on the name servers (docs/operations/backup.md)',
   pausedSinceRestore: 'paused since the restore: <paused>',

@@ -224,7 +224,7 @@ function historyChecks(paused: readonly Pause[], healths: readonly NodeHealth[])
   const conflict = conflicts.find(({ refusedByCount }) => refusedByCount > 0) ?? conflicts[0];
   if (conflict !== undefined) {
     checks.push(
-      checkOf('oneHistory', conflict.refusedByCount > 0 ? 'failed' : 'warning', {
+      check('oneHistory', false, {
         observed: verbatim(conflict.sentence),
         limit: worded('needsOneClusterId'),
         remedy: worded('stopObsoleteGroup'),
