@@ -4,4 +4,4 @@ import 'reflect-metadata';
 export { AsnConvert, AsnParser } from '@peculiar/asn1-schema';
 export * as asn from '@peculiar/asn1-x509';
 export * as x509 from '@peculiar/x509';
-export { BaseBlock, fromBER, Sequence } from 'asn1js';
+export { BaseBlock, fromBER, Integer, Sequence } from 'asn1js';

@@ -14,6 +14,8 @@ export interface IssueOptions {
   readonly days?: number;
   /** Lines of OpenSSL's extension syntax. A later one replaces an earlier one of its name. */
   readonly extensions?: readonly string[];
+  /** Of its own key. Default P-256. */
+  readonly curve?: string;
 }
 
 export class Company {
@@ -36,12 +38,12 @@ export class Company {
   }
 
   #issue(name: string, issuer: Issued | null, standard: readonly string[], options: IssueOptions) {
-    const { days = 365, extensions = [] } = options;
+    const { curve = 'P-256', days = 365, extensions = [] } = options;
     const path = join(this.directory, `issued-${++this.#count}`);
     const lines = new Map([...standard, ...extensions].map((line) => [line.split('=')[0], line]));
     writeFileSync(`${path}.ext`, [...lines.values()].join('\n'));
     const openssl = (...args: string[]) => execFileSync('openssl', args, { stdio: 'pipe' });
-    const newKey = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes'];
+    const newKey = ['-newkey', 'ec', '-pkeyopt', `ec_paramgen_curve:${curve}`, '-nodes'];
     const outputs = ['-keyout', `${path}.key`, '-out', `${path}.csr`];
     openssl('req', '-new', ...newKey, '-subj', `/O=Acme/CN=${name}`, ...outputs);
     const signer =

@@ -6,11 +6,13 @@ import { writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { connect, createSecureContext, type TLSSocket } from 'node:tls';
+import { type ConnectionOptions, connect, createSecureContext, type TLSSocket } from 'node:tls';
 import { Client } from '@grpc/grpc-js';
 import { pino } from 'pino';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
+import { aCrl } from '../../../test/openssl-crl.ts';
 import { Company, type Issued } from '../../../test/tls/company.ts';
+import { withOtherS } from '../../../test/tls/other-signature.ts';
 import { fingerprintOf, trustIn } from '../../io/certificate-chain.ts';
 import { verifiedIdentityOf } from '../../io/certificate-identity.ts';
 import { REREAD_PERIOD_MS } from '../../io/node/tls/certificate-watcher.ts';
@@ -93,12 +95,18 @@ async function aNode(
     return (await logged)[0];
   };
   /** Verifies the node. @returns whom the node takes the caller for */
-  const call = async (chain: Chain, authorities: readonly Issued[]) => {
+  const call = async (
+    chain: Chain,
+    authorities: readonly Issued[],
+    more: ConnectionOptions = {},
+  ) => {
     const pair = { cert: pemOf(chain), key: chain[0].key };
     const trusts = trustIn(authorities.map(({ cert }) => cert));
-    const socket = connect({ host: '127.0.0.1', port, ...pair, ...trusts });
+    const socket = connect({ host: '127.0.0.1', port, ...pair, ...trusts, ...more });
     t.after(() => socket.destroy());
-    return { socket, name: String((await once(socket, 'data'))[0]) };
+    const sessions: Buffer[] = [];
+    socket.on('session', (session) => sessions.push(session));
+    return { socket, sessions, name: String((await once(socket, 'data'))[0]) };
   };
   return { tls, port, write, trust, reload, call, log: () => lines.join('') };
 }
@@ -229,3 +237,37 @@ test('an expired intermediate in tls-ca identifies nobody', async (t) => {
   equal((await node.call([company.node('n2', expired)], [ours])).name, 'nobody');
   ok(node.log().includes('CERT_HAS_EXPIRED'));
 });
+
+for (const curve of ['prime256v1', 'secp384r1', 'secp521r1', 'brainpoolP256r1']) {
+  test(`a revoked certificate stays so with the other form of its signature on ${curve}`, async (t) => {
+    const authority = company.authority(curve, null, { curve });
+    const node = await aNode(t, [n1], [ours, authority]);
+    const [stolen, innocent] = [company.node('n2', authority), company.node('n2', authority)];
+    const changed = (issued: Issued) => ({ ...issued, cert: withOtherS(issued.cert, curve) });
+    const { name, socket } = await node.call([changed(stolen)], [ours]);
+    equal(name, 'n2');
+    const ended = new Promise((resolve) => socket.on('error', resolve).on('close', resolve));
+    node.tls.revoke([idOf(stolen).fingerprint]);
+    for (const each of [stolen, changed(stolen)])
+      equal((await node.call([each], [ours])).name, 'nobody');
+    await ended;
+    equal((await node.call([changed(innocent)], [ours])).name, 'n2');
+  });
+}
+
+for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
+  test(`a client that resumes a session of ${maxVersion} is judged by its whole chain`, async (t) => {
+    const revoke = aCrl(company.directory, root);
+    const crlPath = join(company.directory, 'ca.crl');
+    const node = await aNode(t, [n1, ours], [root], { crlPath });
+    const resuming = async (chain: Chain) => {
+      const { sessions } = await node.call(chain, [root], { maxVersion });
+      return async () =>
+        (await node.call(chain, [root], { maxVersion, session: sessions[0] })).name;
+    };
+    const [innocent, revoked] = [await resuming([n2, ours]), await resuming([stranger, sibling])];
+    revoke(`${sibling.path}.crt`);
+    await node.reload('tls.revocations_changed');
+    deepEqual([await innocent(), await revoked()], ['n2', 'nobody']);
+  });
+}

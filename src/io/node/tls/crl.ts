@@ -10,6 +10,7 @@ import type { Name } from '@peculiar/x509';
 import { KIB, MIB } from '../../../base/sizes.ts';
 import { x509Libraries } from '../../x509.ts';
 import { CertificateProblem, type PemFile } from './certificate-pair.ts';
+import { childrenOf, type Element, elementsOf, INTEGER, SEQUENCE } from './der.ts';
 
 /** Some 250,000 entries in PEM. */
 export const CRL_FILE_SIZE_BYTES_MAX = 16 * MIB;
@@ -19,7 +20,6 @@ const BER_OPTIONS = { maxContentLength: 64 * KIB, maxNodes: 1_000, parseEmbedded
 /** RFC 5280, 5.1. Of the signed fields, the entries are the third sequence, after the algorithm and the issuer. */
 const [SIGNED_FIELDS_MAX, ENTRIES_SEQUENCE_AT] = [7, 2];
 const PEM_BEGIN = '-----BEGIN X509 CRL-----';
-const [INTEGER, SEQUENCE] = [0x02, 0x30];
 
 export interface Crl {
   /** By the {@link nameKey} of the issuer, since a serial number is unique only with it. */
@@ -141,33 +141,8 @@ function serialIn(entry: Element): string {
   return BigInt.asIntN(8 * contents.length, BigInt(`0x${contents.toString('hex')}`)).toString(16);
 }
 
-interface Element {
-  readonly der: Buffer;
-  readonly contents: Buffer;
-}
-
 function decoded(element: Element | undefined) {
   const { result } = x509Libraries().fromBER(element?.der ?? Buffer.alloc(0), BER_OPTIONS);
   if (result.error !== '') throw new Error(result.error);
   return result;
-}
-
-function childrenOf(element: Element | undefined): Generator<Element> {
-  if (element?.der[0] !== SEQUENCE) throw new Error('A sequence is missing');
-  return elementsOf(element.contents);
-}
-
-/** The library reads the head of each element, and leaves its contents alone. */
-function* elementsOf(bytes: Buffer): Generator<Element> {
-  const { BaseBlock } = x509Libraries();
-  for (let rest = bytes; rest.length > 0; ) {
-    const { idBlock, lenBlock } = new BaseBlock();
-    // No tag of a list has more than one byte.
-    const isTagged = idBlock.fromBER(rest, 0, 1) === 1;
-    const start = isTagged ? lenBlock.fromBER(rest, 1, rest.length - 1) : -1;
-    const end = start + lenBlock.length;
-    if (start < 0 || end > rest.length) throw new Error('An element is incomplete');
-    yield { der: rest.subarray(0, end), contents: rest.subarray(start, end) };
-    rest = rest.subarray(end);
-  }
 }

@@ -7,6 +7,7 @@ import { PeriodicTask } from '../../periodic-task.ts';
 import { CertificateProblem } from './certificate-pair.ts';
 import { REREAD_PERIOD_MS, readPem } from './certificate-watcher.ts';
 import { CRL_FILE_SIZE_BYTES_MAX, type Crl, isListed, namesOf, readCrl } from './crl.ts';
+import { fingerprintsOf } from './signature-forms.ts';
 import type { RevocationCheck } from './tls-acceptor.ts';
 
 export interface RevocationsOptions {
@@ -61,8 +62,11 @@ export class Revocations implements RevocationCheck {
   }
 
   has(chain: readonly X509Certificate[]): boolean {
+    const revoked = this.#fingerprints;
     return chain.some(
-      (each) => this.#fingerprints.has(fingerprintOf(each)) || isListed(this.#crl, each),
+      (each) =>
+        isListed(this.#crl, each) ||
+        (revoked.size > 0 && fingerprintsOf(each).some((form) => revoked.has(form))),
     );
   }
 
@@ -140,7 +144,13 @@ export class Revocations implements RevocationCheck {
   }
 
   #changed(): void {
-    for (const [connection, chain] of this.#open) if (this.has(chain)) connection.destroy();
+    // Thousands of connections may share a chain.
+    const verdicts = new Map<string, boolean>();
+    for (const [connection, chain] of this.#open) {
+      const key = chain.map(fingerprintOf).join();
+      if (!verdicts.has(key)) verdicts.set(key, this.has(chain));
+      if (verdicts.get(key)) connection.destroy();
+    }
     let count = this.#fingerprints.size;
     for (const { serials } of this.#crl.issuers.values()) count += serials.size;
     this.#options.onChange(count);

@@ -3,7 +3,7 @@
  * the P of its preface. Official clients use TLS by default.
  */
 
-import { X509Certificate } from 'node:crypto';
+import { constants, X509Certificate } from 'node:crypto';
 import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -161,8 +161,11 @@ class TlsAcceptor implements OpenAcceptor {
   }
 
   #context({ cert, key } = this.#options.certificate.current) {
+    const authorities = this.#options.clientAuthorities?.current;
+    // A resumed session has the client's certificate without its intermediates, which may be revoked by now.
+    const secureOptions = authorities === undefined ? 0 : constants.SSL_OP_NO_TICKET;
     // Without a list, even an empty one, Node parses all public authorities, which takes 40 ms.
-    return { cert, key, ...trustIn(this.#options.clientAuthorities?.current ?? []) };
+    return { cert, key, secureOptions, ...trustIn(authorities ?? []) };
   }
 
   #identify(connection: TLSSocket, authorities: readonly string[]): void {
