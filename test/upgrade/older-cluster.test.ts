@@ -59,6 +59,7 @@ async function commandsRefuse({ cluster, cwd, operator }: Older, way: RegExp, ot
     doesNotMatch(stderr, other);
   }
   await operator.run('status');
+  await operator.run('cluster', 'features');
   equal(await cluster.converged(), lastIndex);
   equal(
     NODES.some((nodeId) => existsSync(join(cwd, `restarted-${nodeId}`))),
@@ -96,9 +97,10 @@ for (const release of extent(earlier.slice(-1), earlier)) {
     owning(async (owner) => {
       const older = await startOlder(owner, release);
       const { cluster, upgraded, old, operator } = older;
+      const features = await old.lines('cluster', 'features');
       await commandsRefuse(older, STOP_ALL, NODE_BY_NODE);
       await nodeRefuses(older);
-      await old.shows(release.level, release.level);
+      deepEqual(await old.lines('cluster', 'features'), features);
 
       await Promise.all(NODES.map((nodeId) => cluster.kill(nodeId, 'SIGTERM')));
       for (const nodeId of NODES) upgraded.add(nodeId);

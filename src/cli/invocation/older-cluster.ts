@@ -9,6 +9,7 @@ import type { CallClient } from '../../client/call-client.ts';
 import { type AdminQuestion, type AdminRequest, NO_OPTIONS } from '../../protocol/admin/admin.ts';
 import type { BrokerRequest } from '../../protocol/broker-api.ts';
 import { SERVED_LEVEL_MIN } from '../../protocol/level-of.ts';
+import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { CliError } from './cli-error.ts';
 import { CLI_EXIT } from './exit-codes.ts';
 
@@ -70,7 +71,8 @@ export class OlderClusterGuard {
       for (const stale of [true, false]) {
         const answer = await ask({ kind: 'members' }, stale);
         if (answer?.kind !== 'members') return;
-        groupLevel = answer.report.featureLevel;
+        // 0: no level was ever recorded.
+        groupLevel = Math.max(answer.report.featureLevel, FIRST_LEVEL);
         isServed = groupLevel >= SERVED_LEVEL_MIN;
         if (isServed) return;
       }

@@ -196,10 +196,9 @@ async function classicClient(owner: Owner): Promise<ClassicClient> {
 
 /** @returns the record */
 function pullFirst(client: ClassicClient, topic: string): Promise<Buffer> {
-  const pull = {
-    ...{ consumerGroup: 'legacy', topic, queueId: 0, queueOffset: 0, maxMsgNums: 1 },
-    ...{ sysFlag: 4, commitOffset: 0, suspendTimeoutMillis: 0, subscription: '*', subVersion: 0 },
-  };
+  const place = { consumerGroup: 'legacy', topic, queueId: 0, queueOffset: 0 };
+  const limits = { maxMsgNums: 1, sysFlag: 4, commitOffset: 0, suspendTimeoutMillis: 0 };
+  const pull = { ...place, ...limits, subscription: '*', subVersion: 0 };
   return waitFor(`a message in ${topic}`, async () => {
     const { code, body } = await client.ask(REQUEST_CODE.pullMessage, pull);
     return code === 0 ? Buffer.from(body) : null;
