@@ -26,6 +26,8 @@ const COMMANDS: Record<string, Record<string, () => Promise<AddCommand>>> = {
       (await import('./support/support-bundle.ts')).addSupportBundleCommand,
     user: async () => (await import('./user/user.ts')).addUserCommand,
     login: async () => (await import('./user/login.ts')).addLoginCommand,
+    logout: async () => (await import('./user/login.ts')).addLogoutCommand,
+    whoami: async () => (await import('./user/whoami.ts')).addWhoamiCommand,
     acl: async () => (await import('./user/acl.ts')).addAclCommand,
     key: async () => (await import('./key/key.ts')).addKeyCommand,
     audit: async () => (await import('./audit/audit.ts')).addAuditCommand,

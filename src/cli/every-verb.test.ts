@@ -469,6 +469,8 @@ const ROWS: Readonly<Record<string, Row>> = {
 /** Those that need more than a group in memory: their own tests have them in both forms. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   account: 'account/account',
+  logout: 'user/login',
+  whoami: 'user/login',
   export: 'export/export',
   'archive export': 'archive/archive',
   'archive find': 'archive/archive',

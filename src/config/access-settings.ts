@@ -64,6 +64,16 @@ export const accessSettings = {
     more: 'Use the same key on all nodes: at least 32 characters, for example from `openssl rand -hex 32`. It grants full access. Keep it outside the data directory, back it up, and change it only with `mq-raft key rotate`.',
     example: ACCESS_KEY_FILE,
   }),
+  'oidc-secret-file': setting({
+    form: 'text',
+    value: 'file',
+    schema: z.string().min(1, 'must be a path').nullable(),
+    standard: null,
+    standardText: 'none',
+    help: 'client secret with which the page signs people in',
+    more: 'Only for an [identity provider](access.md#people) that demands one. A changed file counts from the next sign-in.',
+    example: '/etc/mq-raft/oidc.secret',
+  }),
   'require-security': setting({
     form: 'switch',
     value: 'true|false',

@@ -1,8 +1,11 @@
-/** An OpenID Connect provider, as one of its public clients sees it. Every promise here rejects with ProviderError. */
+/** An OpenID Connect provider, as one of its clients sees it. Every promise here rejects with ProviderError. */
 
 export interface ProviderClient {
   readonly issuer: string;
   readonly clientId: string;
+  readonly clientSecret?: string | undefined;
+  /** Another client of ours, whose ID tokens count too. */
+  readonly otherClientId?: string;
   /** The claim that decides a person's user. It is also requested as a scope, if the provider has one of that name. */
   readonly claim: string;
 }

@@ -19,10 +19,12 @@ import { parseNameServerList } from './name-server-list.ts';
 import {
   isIssuer,
   isOidcWord,
+  NO_CLIENT_SECRET,
   NO_ISSUER,
   NO_MAPPED_USERS,
   OIDC_SETTING_LENGTH_MAX,
   parseMappedUsers,
+  SAME_CLIENT,
 } from './security/oidc-settings.ts';
 
 export type SettingValue = number | boolean | string;
@@ -274,6 +276,26 @@ export const CLUSTER_SETTINGS = {
     help: "this cluster's client id at the provider",
     more: 'Give each cluster its own, or a sign-in for one also works at the others.',
     example: 'mq-raft-payments',
+  }),
+  'oidc-device-client-id': words({
+    ...OIDC,
+    since: LEVEL_OF.deviceClient,
+    standard: SAME_CLIENT,
+    syntax: worded('clientIdForm'),
+    isValid: isOidcWord,
+    help: 'the client id of `mq-raft login`, if it differs from `oidc-client-id`',
+    more: 'Google needs a client of another type for the device flow.',
+    example: '123-abc.apps.googleusercontent.com',
+  }),
+  'oidc-device-client-secret': words({
+    ...OIDC,
+    since: LEVEL_OF.deviceClient,
+    standard: NO_CLIENT_SECRET,
+    syntax: worded('clientSecretForm'),
+    isValid: isOidcWord,
+    help: 'the secret of `oidc-device-client-id`, which anybody can read',
+    more: 'Google demands one, and assumes that devices cannot keep it. A real secret belongs in `oidc-secret-file`.',
+    example: 'GOCSPX-abc',
   }),
   'oidc-claim': words({
     ...OIDC,

@@ -97,6 +97,8 @@ export const LEVEL_OF = {
   /** The log says which offsets in the files of broadcasting members would skip messages. */
   staleFiles: 6,
 
+  /** The command line signs in with a client of its own at the provider. */
+  deviceClient: 7,
   /** Retention keeps what consumer groups are owed, and carries a small remainder forward (ADR-35). */
   keepOwed: 7,
 } as const;

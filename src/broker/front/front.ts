@@ -93,7 +93,7 @@ export class Front {
       case 'keyReport':
         return access.keyUses.report();
       case 'signInProvider':
-        return { kind: 'signInProvider', ...this.people.client() };
+        return { kind: 'signInProvider', ...this.people.deviceClient() };
       case 'signIn': {
         const { principal, token } = await this.people.signIn(request, request.from ?? '');
         const { expiresAtMs, name: user, person } = principal;

@@ -15,7 +15,7 @@ import { CLI_EXIT } from './exit-codes.ts';
 
 export interface CredentialFlags {
   readonly credentials?: string;
-  /** Set by `login`, which uses none. */
+  /** Set by `login` and `logout`, which use none. */
   readonly isAnonymous?: true;
 }
 

@@ -1,10 +1,10 @@
-/** `mq-raft login`: signs a person in through the cluster's OpenID Connect provider, with the device flow. */
+/** `mq-raft login` signs a person in through the cluster's OpenID Connect provider, with the device flow. `logout` forgets the token. */
 import type { Command } from 'commander';
 import { printable } from '../../base/printable.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import { type ProviderClient, ProviderError } from '../../io/identity-provider.ts';
 import { type AnswerTo, BrokerError, type BrokerRequest } from '../../protocol/broker-api.ts';
-import { CliError } from '../invocation/cli-error.ts';
+import { CliError, usageError } from '../invocation/cli-error.ts';
 import { shellWord } from '../invocation/command-words.ts';
 import { type Context, putContext } from '../invocation/contexts.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -36,6 +36,40 @@ export function addLoginCommand(program: Command, run: Run): Command {
     });
 }
 
+const LOGOUT_HELP = `
+The context is left without credentials. A copy of the token stays valid until
+it expires, or until \`mq-raft user rotate\` ends all tokens of its user.
+
+Examples:
+  mq-raft logout --context prod`;
+
+export function addLogoutCommand(program: Command, run: Run): Command {
+  return program
+    .command('logout')
+    .description('erase the token that login has given to the context')
+    .addHelpText('after', LOGOUT_HELP)
+    .action((_options, self: Command) => {
+      self.setOptionValue('isAnonymous', true);
+      return run(self, logOut);
+    });
+}
+
+async function logOut({ context, environment, output, print }: Invocation): Promise<CliExit> {
+  if (context === null)
+    throw usageError('No context is in use', 'give --context NAME, or unset MQ_RAFT_TOKEN');
+  const path = tokenPathOf(context, environment);
+  const wasSignedIn = Boolean(environment.files.read(path));
+  if (wasSignedIn) environment.files.write(path, '', TOKEN_FILE_MODE);
+  if (context.credentials === path) putContext(environment, { ...context, credentials: null });
+  if (output === 'json') print(jsonLine({ kind: 'logout', context: context.name, wasSignedIn }));
+  else print(`${wasSignedIn ? 'signed out of' : 'not signed in to'} context ${context.name}\n`);
+  return CLI_EXIT.ok;
+}
+
+function tokenPathOf({ name }: Context, { configDirectory }: Invocation['environment']): string {
+  return `${configDirectory}/tokens/${encodeURIComponent(name)}.token`;
+}
+
 async function logIn(invocation: Invocation): Promise<CliExit> {
   const { client, context, note, output, print, signal } = invocation;
   const provider = await askAnyNode(client(), { kind: 'signInProvider' }, signal);
@@ -53,11 +87,12 @@ async function logIn(invocation: Invocation): Promise<CliExit> {
 }
 
 async function idTokenFrom(
-  { claim, clientId, issuer }: ProviderClient,
+  client: ProviderClient,
   { environment, note, signal }: Invocation,
 ): Promise<string> {
+  const { issuer } = client;
   try {
-    const provider = await environment.discoverProvider({ claim, clientId, issuer });
+    const provider = await environment.discoverProvider(client);
     // Not a note, which would be wrapped inside the address.
     return await provider.runDeviceFlow(({ code, url }) => {
       note(`To sign in, open this address and confirm the code ${printable(code)}:`);
@@ -78,7 +113,7 @@ async function idTokenFrom(
 
 /** @returns the path of the token */
 function keep(token: string, context: Context, { environment, note }: Invocation): string {
-  const path = `${environment.configDirectory}/tokens/${encodeURIComponent(context.name)}.token`;
+  const path = tokenPathOf(context, environment);
   environment.files.write(path, `${token}\n`, TOKEN_FILE_MODE);
   putContext(environment, { ...context, credentials: path });
   if (context.credentials !== null && context.credentials !== path) {
@@ -89,7 +124,7 @@ function keep(token: string, context: Context, { environment, note }: Invocation
 }
 
 /** Any node can answer. One that is down, cut off or cannot reach the provider is passed over. */
-async function askAnyNode<R extends BrokerRequest>(
+export async function askAnyNode<R extends BrokerRequest>(
   client: MqClient,
   request: R,
   signal: AbortSignal,

@@ -12,7 +12,7 @@ import { Front } from '../../broker/front/front.ts';
 import { QuotaGate } from '../../broker/front/quota-gate.ts';
 import type { Broker, BrokerOptions as GroupOptions } from '../../broker/group/broker.ts';
 import { GroupNodes } from '../../broker/group/core/leader/group-nodes.ts';
-import { discoverProvider } from '../../io/node/oidc/discover-provider.ts';
+import { discoverWithSecret } from '../../io/node/oidc/discover-provider.ts';
 import { awaitsCatalogue } from '../../store/state/features/catalogue/tables.ts';
 import { rosterOf } from '../../store/state/features/placement/histories.ts';
 import { revokedFingerprints } from '../../store/state/features/settings/certificates.ts';
@@ -46,6 +46,7 @@ export function assembleNode(ports: NodePorts) {
     location: options.location,
   });
   const nodes = new GroupNodes(replica, network.forwards);
+  const discoverProvider = discoverWithSecret(options.access.clientSecretPath);
   const front = new Front({ access, copy, nodes, clock, discoverProvider });
   let brokerGroups = NO_BROKER_GROUPS;
   const broker: Broker = ports.createBroker({

@@ -21,6 +21,8 @@ export interface AccessOptions {
   readonly mode: BrokerValues['access-mode'];
   /** null: the cluster has no key, and its nodes do not sign. */
   readonly keyPath: string | null;
+  /** The setting `oidc-secret-file`. */
+  readonly clientSecretPath: string | null;
   readonly adminFrom: readonly string[];
   readonly proxyFrom: readonly string[];
   /** The setting `require-security`. */
@@ -123,6 +125,7 @@ export function brokerOptionsOf(
     access: {
       mode: values['access-mode'],
       keyPath: values['access-key-file'],
+      clientSecretPath: values['oidc-secret-file'],
       adminFrom: values['admin-from'],
       proxyFrom: values['proxy-from'],
       isRequiring: values['require-security'],

@@ -24,6 +24,7 @@ export const inputZh: Readonly<Record<keyof typeof INPUT, string>> = {
   timeZoneForm: 'UTC 或时区，例如 Europe/Berlin、Asia/Shanghai',
   issuerForm: '签发方的 https URL，不含 /.well-known/（http 仅限本机），或 off',
   clientIdForm: '不含空格的客户端 ID',
+  clientSecretForm: '不含空格的客户端密钥',
   claimForm: '不含空格的声明名称',
   mappedUsersForm: 'none，或以逗号分隔的 VALUE=USER，最多 {lengthMax} 个字符',
 };

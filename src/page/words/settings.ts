@@ -27,6 +27,8 @@ const HELP_ZH: Readonly<Record<SettingKey, string>> = {
     '同一 ONCE_KEY 的多次发送之间允许不同的用户属性（链路追踪上下文除外，它总是被忽略）',
   'oidc-issuer': '人员登录所用的 OpenID Connect 身份提供方',
   'oidc-client-id': '本集群在身份提供方的客户端 ID',
+  'oidc-device-client-id': 'mq-raft login 的客户端 ID（若与 oidc-client-id 不同）',
+  'oidc-device-client-secret': 'oidc-device-client-id 的密钥，任何人都可读取',
   'oidc-claim': 'oidc-users 所依据的 ID 令牌声明',
   'oidc-users': '声明的哪个取值对应哪个用户的权限',
   'topics-max': '每个 Broker 组的主题数上限',

@@ -26,6 +26,7 @@ export const INPUT = {
   issuerForm:
     'the https URL of an issuer, without /.well-known/ (http only on this machine), or off',
   clientIdForm: 'a client id, without blanks',
+  clientSecretForm: 'a client secret, without blanks',
   claimForm: 'the name of a claim, without blanks',
   mappedUsersForm: 'none, or up to {lengthMax} characters of VALUE=USER with commas between them',
 } as const;

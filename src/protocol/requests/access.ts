@@ -77,8 +77,11 @@ export const signInProvider = defineRequest('signInProvider', 2098, {
   fields: {},
   answer: answer('signInProvider', 2098, {
     issuer: field(1, text),
+    /** The client of the device flow. */
     clientId: field(2, text),
     claim: field(3, text),
+    /** Public: the setting `oidc-device-client-secret`. */
+    clientSecret: field(4, optional(text)),
   }),
   routeBy: 'askedGroup',
 });

@@ -2,6 +2,8 @@
 
 export const NO_ISSUER = 'off';
 export const NO_MAPPED_USERS = 'none';
+export const SAME_CLIENT = 'same';
+export const NO_CLIENT_SECRET = 'none';
 export const OIDC_SETTING_LENGTH_MAX = 1_000;
 
 /** Without TLS, an attacker on the network could supply its own signing keys. */

@@ -20,6 +20,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
   'cli/user/login.ts': 'SIGN_IN_MS_MAX',
   'io/node/oidc/oidc-client.ts':
     'ID_TOKEN_AGE_MS_MAX PROVIDER_REQUEST_MS_MAX PROVIDER_SKEW_MS_MAX PROVIDER_TEXT_LENGTH_MAX',
+  'io/node/oidc/provider-fetch.ts': 'PROVIDER_ANSWER_SIZE_BYTES_MAX',
   'protocol/security/oidc-settings.ts': 'OIDC_SETTING_LENGTH_MAX',
   'broker/group/admin/users/certificates.ts': 'CERTIFICATE_TEXT_LENGTH_MAX',
   'io/node/tls/crl.ts': 'SIGNED_FIELDS_MAX SLICE_MS_MAX',

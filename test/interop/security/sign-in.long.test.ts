@@ -113,6 +113,7 @@ async function inATerminal(world: World): Promise<void> {
   equal(statSync(tokenPath).mode & 0o777, 0o600);
 
   await world.provider.close();
+  match(await printed(world, 'whoami'), /^alice \(admin\), by token, until 20/);
   await printed(world, 'topic', 'create', 'notes');
   await printed(world, 'send', 'notes', 'hello');
   await printed(world, 'consume', 'notes', '--group', 'readers', '--max', '1');
@@ -124,6 +125,8 @@ async function inATerminal(world: World): Promise<void> {
   const audit = (await mqRaft(world, 'audit', 'list').end()).stdout;
   match(audit, /alice \(admin\).*\s+topicPurge/);
   ok(!audit.includes(readFileSync(tokenPath, 'utf8').trim()));
+  await printed(world, 'logout');
+  match((await mqRaft(world, 'whoami').end()).stderr, /credentials/);
 }
 
 async function withoutTheProvider(world: World): Promise<void> {

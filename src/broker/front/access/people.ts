@@ -17,7 +17,12 @@ import {
   PERSON_LENGTH_MAX,
   TOKEN_VALIDITY_MS_DEFAULT,
 } from '../../../protocol/security/access-token.ts';
-import { NO_ISSUER, parseMappedUsers } from '../../../protocol/security/oidc-settings.ts';
+import {
+  NO_CLIENT_SECRET,
+  NO_ISSUER,
+  parseMappedUsers,
+  SAME_CLIENT,
+} from '../../../protocol/security/oidc-settings.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { AccessGate } from './access-gate.ts';
 import type { UserPrincipal } from './authenticator.ts';
@@ -60,12 +65,20 @@ export class People {
     return this.#options.settings()['oidc-issuer'] !== NO_ISSUER;
   }
 
-  /** @throws BrokerError unsupported */
-  client(): ProviderClient {
+  /** For the command line. Anybody may ask for it. @throws BrokerError unsupported */
+  deviceClient(): ProviderClient {
+    const { otherClientId: clientId, ...shared } = this.#client();
+    if (clientId === undefined) return shared;
+    const clientSecret = this.#options.settings()['oidc-device-client-secret'];
+    return { ...shared, clientId, ...(clientSecret !== NO_CLIENT_SECRET && { clientSecret }) };
+  }
+
+  #client(): ProviderClient {
     if (!this.hasProvider) throw brokerError('noProvider');
     const settings = this.#options.settings();
     const { 'oidc-issuer': issuer, 'oidc-client-id': clientId, 'oidc-claim': claim } = settings;
-    return { issuer, clientId, claim };
+    const otherClientId = settings['oidc-device-client-id'];
+    return { issuer, clientId, claim, ...(otherClientId !== SAME_CLIENT && { otherClientId }) };
   }
 
   /** @throws BrokerError unsupported, timeout */
@@ -103,7 +116,7 @@ export class People {
     // All nodes accept the token, so it must not rest on the settings of one that is cut off.
     const { staleness } = access;
     if (staleness !== null) throw staleness;
-    const [person, { claim }] = [personOf(claims), this.client()];
+    const [person, { claim }] = [personOf(claims), this.#client()];
     const values = valuesOf(claims, claim);
     if (values.length === 0) throw brokerError('claimMissing', { person, claim });
     const mapped = parseMappedUsers(settings()['oidc-users']) ?? [];
@@ -116,7 +129,7 @@ export class People {
   }
 
   async #asking<T>(ask: (provider: IdentityProvider) => Promise<T>): Promise<T> {
-    const client = this.client();
+    const client = this.#client();
     try {
       return await ask(await this.#providerOf(client));
     } catch (error) {

@@ -8,11 +8,14 @@ import {
   ProviderError,
   type VerifiedClaims,
 } from '../../identity-provider.ts';
-import { createRemoteJWKSet, joseErrors, jwtVerify, openid } from './oidc-libraries.ts';
+import { createRemoteJWKSet, joseErrors, joseFetch, jwtVerify, openid } from './oidc-libraries.ts';
+import { FETCH_FAILED, providerFetch } from './provider-fetch.ts';
 
 const PROVIDER_REQUEST_MS_MAX = 4_000;
 /** An ID token is exchanged as soon as it is issued. This limits the use of one that leaks. */
 const ID_TOKEN_AGE_MS_MAX = 120_000;
+/** Entra ID dates `iat` back by this much. Its tokens name a tenant in `tid`. */
+const ENTRA_BACKDATING_MS = 300_000;
 /** How far the provider's clock may differ from ours. */
 const PROVIDER_SKEW_MS_MAX = 30_000;
 /** Providers do not choose how long our messages are. */
@@ -24,29 +27,43 @@ export async function discover(client: ProviderClient): Promise<IdentityProvider
     timeout: PROVIDER_REQUEST_MS_MAX / SECOND_MS,
     // The setting allows http only on loopback.
     execute: issuer.protocol === 'http:' ? [openid.allowInsecureRequests] : [],
+    [openid.customFetch]: providerFetch,
   };
+  const { clientId, clientSecret } = client;
+  const proof = clientSecret === undefined ? openid.None() : openid.ClientSecretPost(clientSecret);
   const config = await asking('unavailable', () =>
-    openid.discovery(issuer, client.clientId, undefined, openid.None(), options),
+    openid.discovery(issuer, clientId, undefined, proof, options),
   );
   return new OidcClient(client, config);
 }
 
 class OidcClient implements IdentityProvider {
-  readonly #clientId: string;
+  readonly #clientIds: string[];
+  readonly #hasSecret: boolean;
   readonly #config: openid.Configuration;
   readonly #scope: string;
   readonly #keys: ReturnType<typeof createRemoteJWKSet>;
 
-  constructor({ claim, clientId, issuer }: ProviderClient, config: openid.Configuration) {
+  constructor(client: ProviderClient, config: openid.Configuration) {
+    const { claim, clientId, issuer, otherClientId = clientId } = client;
     const { jwks_uri: keysUrl = '', scopes_supported: scopes = [] } = config.serverMetadata();
     const protocol = URL.canParse(keysUrl) ? new URL(keysUrl).protocol : '';
     if (protocol !== 'https:' && protocol !== new URL(issuer).protocol)
       throw new ProviderError('unavailable', 'its metadata has no https jwks_uri');
-    this.#clientId = clientId;
+    this.#clientIds = [clientId, otherClientId];
+    this.#hasSecret = client.clientSecret !== undefined;
     this.#config = config;
+    const deviceUrl = config.serverMetadata().device_authorization_endpoint;
+    config[openid.customFetch] = async (url, asked) => {
+      const answer = await providerFetch(url, asked);
+      return url === deviceUrl && answer.ok ? withVerificationUri(answer) : answer;
+    };
     const further = scopes.includes(claim) ? [claim] : [];
     this.#scope = [...new Set(['openid', 'profile', 'email', ...further])].join(' ');
-    this.#keys = createRemoteJWKSet(new URL(keysUrl), { timeoutDuration: PROVIDER_REQUEST_MS_MAX });
+    this.#keys = createRemoteJWKSet(new URL(keysUrl), {
+      timeoutDuration: PROVIDER_REQUEST_MS_MAX,
+      [joseFetch]: providerFetch,
+    });
   }
 
   async verify(idToken: string, nowMs: number): Promise<VerifiedClaims> {
@@ -54,18 +71,21 @@ class OidcClient implements IdentityProvider {
     const { payload } = await asking('refused', () =>
       jwtVerify(idToken, this.#keys, {
         issuer: this.#config.serverMetadata().issuer,
-        audience: this.#clientId,
+        audience: this.#clientIds,
         requiredClaims: ['sub', 'exp'],
         currentDate: new Date(nowMs),
-        maxTokenAge: ID_TOKEN_AGE_MS_MAX / SECOND_MS,
+        maxTokenAge: (ID_TOKEN_AGE_MS_MAX + ENTRA_BACKDATING_MS) / SECOND_MS,
         clockTolerance: PROVIDER_SKEW_MS_MAX / SECOND_MS,
       }),
     );
+    const ageMs = nowMs - Number(payload.iat) * SECOND_MS;
+    if (payload['tid'] === undefined && ageMs > ID_TOKEN_AGE_MS_MAX + PROVIDER_SKEW_MS_MAX)
+      throw new ProviderError('refused', 'the token is too old ("iat" claim)');
     // Another application's token can list us among its audiences.
-    if ((payload['azp'] ?? this.#clientId) !== this.#clientId)
+    if (!this.#clientIds.some((each) => each === (payload['azp'] ?? each)))
       throw new ProviderError('refused', 'the token was issued to another client ("azp" claim)');
-    // Keycloak signs access tokens in the same way, and they are passed to other services.
-    if (payload['typ'] === 'Bearer')
+    // Keycloak (`typ`), Entra ID and Okta (`scp`) sign access tokens in the same way, and they are passed to other services.
+    if (payload['typ'] === 'Bearer' || payload['scp'] !== undefined)
       throw new ProviderError('refused', 'it is an access token, not an ID token');
     return { ...payload, sub: String(payload.sub) };
   }
@@ -99,10 +119,10 @@ class OidcClient implements IdentityProvider {
     const config = this.#config;
     if (config.serverMetadata().device_authorization_endpoint === undefined)
       throw new ProviderError('refused', 'it does not offer the device flow');
-    // Keycloak demands PKCE here too, of a client that needs it for the code flow. Others ignore it.
-    const { verifier, challenge } = await newPkce();
+    // Keycloak demands PKCE here too, of a client that needs it for the code flow. Google takes a secret instead.
+    const pkce = this.#hasSecret ? null : await newPkce();
     const begun = await asking('refused', () =>
-      openid.initiateDeviceAuthorization(config, { scope: this.#scope, ...challenge }),
+      openid.initiateDeviceAuthorization(config, { scope: this.#scope, ...pkce?.challenge }),
     );
     show({ url: begun.verification_uri_complete ?? begun.verification_uri, code: begun.user_code });
     const until = AbortSignal.any([signal, AbortSignal.timeout(begun.expires_in * SECOND_MS)]);
@@ -110,7 +130,7 @@ class OidcClient implements IdentityProvider {
       openid.pollDeviceAuthorizationGrant(
         config,
         begun,
-        { code_verifier: verifier },
+        pkce === null ? {} : { code_verifier: pkce.verifier },
         { signal: until },
       );
     try {
@@ -121,6 +141,12 @@ class OidcClient implements IdentityProvider {
       throw new ProviderError('refused', 'the code was not confirmed in time', { cause: error });
     }
   }
+}
+
+/** Google names the field `verification_url`, as a draft of RFC 8628 did. */
+async function withVerificationUri(answer: Response): Promise<Response> {
+  const fields: Record<string, unknown> = Object(await answer.json());
+  return Response.json({ verification_uri: fields['verification_url'], ...fields });
 }
 
 async function newPkce() {
@@ -150,7 +176,7 @@ async function asking<T>(kind: ProviderError['kind'], ask: () => Promise<T>): Pr
 }
 
 function isUnreached(error: Error): boolean {
-  if (error instanceof joseErrors.JWKSTimeout || error.message === 'fetch failed') return true;
+  if (error instanceof joseErrors.JWKSTimeout || error.message === FETCH_FAILED) return true;
   return error instanceof openid.ClientError && error.code === 'OAUTH_TIMEOUT';
 }
 

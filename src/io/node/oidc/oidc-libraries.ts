@@ -1,3 +1,10 @@
-/** All that we use of `openid-client` and `jose`. The build makes one file of it, which only a sign-in loads (ADR-1). */
-export { createRemoteJWKSet, errors as joseErrors, jwtVerify } from 'jose';
+/** All that we use of `openid-client`, `jose` and the packages for proxies. The build makes one file of it, which only a sign-in loads (ADR-1). */
+export { HttpsProxyAgent } from 'https-proxy-agent';
+export {
+  createRemoteJWKSet,
+  customFetch as joseFetch,
+  errors as joseErrors,
+  jwtVerify,
+} from 'jose';
 export * as openid from 'openid-client';
+export { getProxyForUrl } from 'proxy-from-env';

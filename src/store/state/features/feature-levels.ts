@@ -46,7 +46,8 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
   {
     level: 7,
     version: '0.7.0',
-    brings: 'retention that keeps what consumer groups are owed',
+    brings:
+      'retention that keeps what consumer groups are owed; a client of its own for `mq-raft login`',
   },
 ];
 
