@@ -30,9 +30,10 @@ for (const [limit, settings] of [
   const lifeMs = 'maxRetentionMs' in settings ? HOUR_MS : AGE_MS;
 
   test(`${limit} takes what is consumed, and stops at what waits or is in flight`, async (t) => {
-    const { consume, keptCount, pass, receive, replica, sendEach, set } = await open(t);
+    const { consume, keptCount, pass, receive, replica, sendEach, sendLarge, set } = await open(t);
     await set(settings);
-    await sendEach('a', 'b', 'c');
+    await sendEach('a');
+    await sendLarge('b', 'c');
     await consume(1);
     await receive({ batchSize: 1 });
     await pass(lifeMs);
@@ -97,12 +98,12 @@ test('a topic waits for its first consumer group, but not for the successor of a
 });
 
 test('a topic that keeps nothing loses its messages to age, up to the first that another keeps', async (t) => {
-  const { keptCount, pass, send, sendEach, set } = await open(t);
+  const { keptCount, pass, send, sendLarge, set } = await open(t);
   await set({ topic: 'other', queueCount: 1 });
   await send({ topic: 'other' });
-  await sendEach('a');
+  await sendLarge('a');
   await send({ topic: 'other' });
-  await sendEach('b');
+  await sendLarge('b');
   await pass(AGE_MS);
   deepEqual([keptCount(), keptCount('other')], [2, 1]);
   await set({ keepsUnconsumed: false });

@@ -42,6 +42,11 @@ export async function openScene(t: TestContext, options: Parameters<typeof openB
     sendEach: async (...messageIds: readonly string[]) => {
       for (const messageId of messageIds) await fixture.send({ messageId });
     },
+    /** These are too large to be carried forward, so they hold the log. */
+    sendLarge: async (...messageIds: readonly string[]) => {
+      for (const messageId of messageIds)
+        await fixture.send({ messageId, body: new Uint8Array(64 * 1_024) });
+    },
     /** @returns the ids in the order of delivery */
     consumeAll: async (request: Partial<ReceiveRequest> = {}) => {
       const { group = GROUP, topic = TOPIC } = request;

@@ -78,7 +78,7 @@ export class MemoryReplica implements Replica {
   bootId = 'boot-n1';
   readonly bootIds = new Map<NodeId, string>();
   readonly applied: CommittedEntry[] = [];
-  /** By index: the results of the entries in which an `idCheck` has refused commands. */
+  /** By index: the results of the entries in which commands were refused. */
   readonly refusals = new Map<number, readonly RecordResult[]>();
   readonly #payloads: Payload[] = [];
   /** The first of `applied`, encoded when they are asked for. */
@@ -377,8 +377,7 @@ export class MemoryReplica implements Replica {
     this.#payloads.push({ index, term, type, at, bytes });
     this.applied.push(entry);
     const results = this.state.apply(entry);
-    if (results.some((each) => each.kind === 'idsChecked' && each.refusedCount > 0))
-      this.refusals.set(index, results);
+    if (results.some(isRefusal)) this.refusals.set(index, results);
     for (const listener of this.#onApplied) listener(entry, results);
     return results;
   }
@@ -458,4 +457,12 @@ function storedOf(entry: CommittedEntry, before: StoredEntry | undefined): Store
   const leaderCommit = leaderCommits.get(entry) ?? LogIndex(0);
   const prevHeaderCrc = before === undefined ? CHAIN_SEED : headerCrcOf(before.bytes);
   return { desc, bytes: encodeEntry({ ...desc, leaderCommit, prevHeaderCrc }, payload) };
+}
+
+/** Whether the command has done nothing, because of an id or of what a topic keeps. */
+export function isRefusal(result: RecordResult | undefined): boolean {
+  if (result?.kind === 'logStartAdvanced') return !result.advanced;
+  if (result?.kind === 'queueThinned') return !result.isThinned;
+  if (result?.kind === 'topicPurged') return result.messageCount === 0;
+  return result?.kind === 'idsChecked' && result.refusedCount > 0;
 }

@@ -13,7 +13,10 @@ export async function storedAt(group: BrokerGroup, queueId = 0, topic = TOPIC) {
   const { min, next } = state.queueRange(topic, queueId);
   const found: { id: string | null; offset: number }[] = [];
   for (let at: number = min; at < next; at++) {
-    const message = await readMessage(log, state.queueUnit(topic, queueId, QueueOffset(at))!);
+    const message = await readMessage(
+      { log, state },
+      state.queueUnit(topic, queueId, QueueOffset(at))!,
+    );
     found.push({ id: message && messageIdOf(message), offset: queue.shown(at) });
   }
   return found;

@@ -173,7 +173,10 @@ export async function aScene(t: TestContext, isLarge: boolean) {
       const keys: string[] = [];
       const { min, next } = state.queueRange(topic, 0);
       for (let at: number = min; at < next; at++) {
-        const message = await readMessage(log, state.queueUnit(topic, 0, QueueOffset(at))!);
+        const message = await readMessage(
+          { log, state },
+          state.queueUnit(topic, 0, QueueOffset(at))!,
+        );
         if (message?.properties.has(property)) keys.push(...keysOf(message));
       }
       return keys.filter((key) => key === kind);

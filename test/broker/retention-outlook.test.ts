@@ -67,8 +67,8 @@ test('a minimum retention puts the warning off, and unread dead letters have one
 });
 
 test('what a topic keeps does not expire, and is reported once it holds the log', async (t) => {
-  const { pass, sendEach, warnings } = await open(t);
-  await sendEach('a', 'b');
+  const { pass, sendLarge, warnings } = await open(t);
+  await sendLarge('a', 'b');
   await pass(AGE_MS - HOUR_MS);
   deepEqual(await warnings(), []);
   await pass(HOUR_MS);

@@ -12,6 +12,7 @@ import type {
 } from '../../src/broker/group/messaging/retention/retention-decision.ts';
 import type { CommittedEntry, DerivedState } from '../../src/store/state/derived-state.ts';
 import type { Command } from '../../src/store/state/features/commands.ts';
+import { LETS_EXPIRE_SETTING } from '../../src/store/state/features/keeping/tables.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { recordBytes, type TestMessage } from '../store/command-log.ts';
@@ -51,6 +52,9 @@ class Stage {
           ({ kind: 'topicPut', ...each, permission: 6, messageTypes: [], atMs: 1 }) as const,
       ),
     );
+    // Otherwise the second segment would be carried forward.
+    for (const { topic } of limits.sizeBytesMax === null ? [] : TOPICS)
+      await stage.propose({ kind: 'settingPut', topic, key: LETS_EXPIRE_SETTING, value: '1' });
     for (let queueOffset = 0; queueOffset < segmentCount; queueOffset++) {
       const ageMs = ([100, 73][queueOffset] ?? 1) * HOUR_MS;
       const message = {

@@ -23,7 +23,7 @@ import { ownSettingsOf } from './own-settings.ts';
 const HOUR_MS = 60 * 60 * 1_000;
 const NEVER: RetentionLimits = { ageMsMax: null, sizeBytesMax: null };
 
-/** Each entry counts as a segment: the decision knows nothing of their size. */
+/** Each entry counts as a segment: the decision knows nothing of their size. Its topics let unconsumed messages expire. */
 class Stage {
   readonly replica: MemoryReplica;
   readonly clock = new ManualClock();
@@ -47,7 +47,7 @@ class Stage {
       replica,
       clock: this.clock,
       storeHost: '10.0.0.9:10911',
-      ownSettings: ownSettingsOf({ retention }),
+      ownSettings: ownSettingsOf({ retention, keepsUnconsumed: false }),
       retentionBounds,
     });
     replica.onApplied(({ index, payloadOffset, payload }) => {
@@ -119,6 +119,7 @@ class Stage {
       nowMs: this.clock.wallMs(),
       unpulledOffsets: () => [],
       step: async () => {},
+      findRemainder: async () => null,
     });
   }
 
@@ -173,7 +174,7 @@ test('nothing goes as long as the replica needs it, or when nothing is said abou
   assert.equal(await stage.decide({ ageMsMax: HOUR_MS }, { removableBefore: LogIndex(0) }), null);
   const fourth = stage.segments[3]!;
   const limited = await stage.decide({ ageMsMax: HOUR_MS }, { removableBefore: fourth.firstIndex });
-  assert.deepEqual(limited, { start: fourth, reason: 'age' });
+  assert.deepEqual(limited, { start: fourth, reason: 'age', owing: [] });
   assert.equal(await stage.decide({ ageMsMax: HOUR_MS }, { segments: [] }), null);
   stage.broker.close();
 });
@@ -255,7 +256,7 @@ test('by size no original goes whose replay is on its way into the log', async (
   stage.broker.close();
 });
 
-test('by age unconsumed messages go as well', async () => {
+test('by age unconsumed messages go as well, where an operator has said so', async () => {
   const stage = await Stage.open(NEVER);
   await stage.send(4);
   await stage.receive(2);

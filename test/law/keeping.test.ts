@@ -56,9 +56,8 @@ test('found: a maximum retention takes unconsumed messages; apply alone prevents
     ({ kind }) => kind === 'unaccounted',
   );
   const { ledger } = await runScript(script, { plant: plansBlindly });
-  // The model of the account takes every removal in the log for done, also one that `apply` has refused.
   deepEqual(
-    ledger.violations.flatMap(({ kind, sentence }) => (kind === 'miscounted' ? [] : sentence)),
+    ledger.violations.map(({ sentence }) => sentence),
     [],
   );
 });

@@ -2,6 +2,7 @@
 import { test } from 'node:test';
 import { SentReceipts } from '../../src/broker/front/sessions/sent-receipts.ts';
 import { QueueFence } from '../../src/broker/group/core/leader/queue-fence.ts';
+import { Needs } from '../../src/store/state/features/keeping/needs.ts';
 import type { Violation } from './model/facts.ts';
 import {
   dropsInDoubt,
@@ -198,6 +199,8 @@ for (const { bug, foundBy = 'unaccounted', mix, plant, stressed } of CANARIES) {
   test(`found: ${bug}`, async (t) => {
     // The broker's own assertion would stop it before the law sees the harm.
     if (plant === trustsItsCatalogue) t.mock.method(QueueFence.prototype, 'assertInSpan', () => {});
+    // `apply` would refuse the removal.
+    if (plant === keepsOnlyPolledTopics) t.mock.method(Needs.prototype, 'keeps', () => false);
     if (plant === dropsInDoubt) t.mock.method(SentReceipts.prototype, 'prove', async () => true);
     const hasSeveral = stressed.includes('several groups');
     const optionsOf = () => ({

@@ -115,6 +115,11 @@ export function keepsOnlyPolledTopics(): Plant {
   }));
 }
 
+/** A message is read where it was first written, also after retention has carried it forward. */
+export function forgetsCopies(): Plant {
+  return withState(() => ({ copyOf: () => null }));
+}
+
 /** A consumer may use the offsets of a deleted topic in the next one of its name. */
 export function forgetsFormerQueues(): Plant {
   return withState((state) => ({

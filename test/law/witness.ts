@@ -149,6 +149,7 @@ export class Witness {
       if (results[at]!.kind === 'idsChecked') continue;
       if (record.kind === 'command') {
         this.#noteRemovals(all, log, record.command, { origin, cuts });
+        this.#noteCarrying(all, record.command);
         this.#noteMoves(origin, all, record.command);
         this.#noteReading(brokerGroup, record.command);
         this.#noteCreation(brokerGroup, log, record.command, results[at]!);
@@ -228,6 +229,15 @@ export class Witness {
       if (isCut && (cuts.find((cut) => reaches(cut, each)) ?? command) !== command) continue;
       if (isLive) each.removedIndex = origin.index;
       this.#note(each, kind, origin);
+    }
+  }
+
+  #noteCarrying(all: readonly Watched[], command: Command): void {
+    if (command.kind !== 'messagesCarry') return;
+    for (const { copy, physicalOffset, send } of all) {
+      if (!command.messages.some((each) => each.physicalOffset === physicalOffset)) continue;
+      copy.isCarried = true;
+      this.#ledger.tell(send, `[its ${copy.role} in ${copy.brokerGroup} is carried]`);
     }
   }
 
@@ -316,7 +326,8 @@ export class Witness {
 function removalBy(command: Command): CopyEvent['kind'] | undefined {
   if (command.kind === 'topicDelete') return 'topicDeletion';
   if (command.kind === 'advanceLogStart') return REMOVALS[command.reason];
-  if (command.kind === 'topicPurge') return REMOVALS[command.cause ?? 'purge'];
+  if (command.kind === 'topicPurge' || command.kind === 'queueThin')
+    return REMOVALS[command.cause ?? 'purge'];
   return command.kind === 'holdEnd' ? REMOVALS[command.outcome] : undefined;
 }
 
@@ -337,7 +348,7 @@ function isRemoved(watched: Watched, { state }: MemoryReplica, command: Command)
   if (command.kind === 'topicDelete') return state.topic(topic) === null;
   if (command.kind === 'holdEnd') return isEndedBy(watched, command);
   if (copy.isHeld) return physicalOffset < state.logStart.offset;
-  return localOffset < state.queueRange(topic, copy.queueId).min;
+  return state.messageFrom(topic, copy.queueId, localOffset) > localOffset;
 }
 
 function isEndedBy(

@@ -10,7 +10,7 @@ import { liteHomeOf, topicOfLiteHome } from '../../src/protocol/reserved-topics.
 import type { Command } from '../../src/store/state/features/commands.ts';
 import { recordsOf } from '../../src/store/state/features/records.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
-import type { MemoryReplica } from '../broker/memory-replica.ts';
+import { isRefusal, type MemoryReplica } from '../broker/memory-replica.ts';
 import { Model } from './model.ts';
 import { type ModelTopic, orderKeyOfMessage, progressOf } from './model-topic.ts';
 
@@ -65,7 +65,7 @@ const EXPIRIES = ['age', 'size', 'topicAge'];
 /** The commands that can change what a group has to finish. */
 const MOVING: readonly Command['kind'][] = [
   ...(['deliver', 'acknowledge', 'offsetSave', 'redeliver', 'liteMove'] as const),
-  ...(['topicPurge', 'advanceLogStart', 'topicDelete', 'groupDelete'] as const),
+  ...(['topicPurge', 'queueThin', 'advanceLogStart', 'topicDelete', 'groupDelete'] as const),
 ];
 
 export class AccountModel {
@@ -75,12 +75,12 @@ export class AccountModel {
   readonly #model = new Model(NO_WINDOW);
   readonly #books = new Map<ModelTopic, Books>();
 
-  /** Needs the whole log, whose counting begins before its first topic. The model has no ids, so the log says what they refused. */
+  /** Needs the whole log, whose counting begins before its first topic. The model knows neither ids nor what topics keep, so the log says what was refused. */
   follow({ applied, refusals }: Pick<MemoryReplica, 'applied' | 'refusals'>): void {
     for (const { index, payload, payloadOffset, type } of applied.slice(this.appliedCount)) {
       this.appliedCount++;
       for (const [at, record] of [...(type === 'data' ? recordsOf(payload) : [])].entries()) {
-        if (refusals.get(index)?.[at]?.kind === 'idsChecked') continue;
+        if (isRefusal(refusals.get(index)?.[at])) continue;
         const offset = payloadOffset + record.at;
         if (record.kind === 'message') this.#store(payload, record.at, offset);
         else this.#command(record.command, { index, offset, end: offset + record.sizeBytes });
@@ -180,7 +180,12 @@ export class AccountModel {
       command.kind === 'topicDelete' || (command.kind === 'groupDelete' && !hasOffset);
     const after: Unfinished = isEnded ? new Map() : unfinishedOf(topic, group);
     const leftCount = [...before.keys()].filter((each) => !after.has(each)).length;
-    const cause = causeOf(command);
+    // What thinning takes from a reader, its filter has rejected.
+    const isSifted =
+      command.kind === 'queueThin' &&
+      this.#model.groups.has(group) &&
+      !books.broadcasting.has(group);
+    const cause = isSifted ? '' : causeOf(command);
     if (counts !== undefined && leftCount > 0 && cause !== '' && !books.broadcasting.has(group)) {
       const key = `${name} ${group} ${cause}`;
       this.losses.set(key, (this.losses.get(key) ?? 0) + leftCount);
@@ -189,7 +194,8 @@ export class AccountModel {
     if (isEnded) books.groups.delete(group);
     if (counts === undefined || isEnded) return;
     const backCount = [...after.keys()].filter((each) => !before.has(each)).length;
-    for (const term of termsOf(command)) counts[term] += leftCount;
+    for (const term of isSifted ? (['filteredOut'] as const) : termsOf(command))
+      counts[term] += leftCount;
     counts[command.kind === 'redeliver' ? 'replayed' : 'rewound'] += backCount;
     counts.stored += backCount;
   }
@@ -275,7 +281,7 @@ function hasOffsetIn(topic: ModelTopic, group: string): boolean {
 function retainedIn(topic: ModelTopic): number {
   let count = 0;
   for (let queueId = 0; queueId < topic.queueCount; queueId++) {
-    count += topic.queue(queueId).length - topic.minOf(queueId);
+    count += topic.queue(queueId).filter(({ isGone }) => !isGone).length;
   }
   return count;
 }
@@ -286,8 +292,8 @@ function unfinishedOf(topic: ModelTopic, group: string): Unfinished {
   for (let queueId = 0; queueId < topic.queueCount; queueId++) {
     const progress = topic.progress.get(`${group}/${queueId}`);
     const { nextOffset = 0, inFlight = [], waiting = [] } = progress ?? {};
-    for (const [at, { message }] of topic.queue(queueId).entries()) {
-      if (at < topic.minOf(queueId)) continue;
+    for (const [at, { isGone, message }] of topic.queue(queueId).entries()) {
+      if (isGone) continue;
       const isBlocked = waiting.some(
         ({ firstOffset, orderKey }) => at >= firstOffset && orderKey === orderKeyOfMessage(message),
       );

@@ -199,6 +199,27 @@ export const aCommand: fc.Arbitrary<Command> = fc.oneof(
     { kind: fc.constant('topicKeepPut' as const), topic: aName, keepsUnconsumed: fc.boolean() },
     PLAIN,
   ),
+  fc.uint8Array({ minLength: 1, maxLength: 8 }).map((records) => ({
+    kind: 'messagesCarry' as const,
+    topic: 'absent',
+    queueId: 1,
+    messages: [
+      { queueOffset: QueueOffset(2), physicalOffset: PhysicalOffset(3), sizeBytes: records.length },
+    ],
+    records,
+  })),
+  fc.record(
+    {
+      kind: fc.constant('queueThin' as const),
+      topic: fc.constant('absent'),
+      queueId: aU32,
+      beforeOffset: aTimeMs.map(PhysicalOffset),
+      sifted: fc.array(fc.record({ group: aName, from: anOffset }, PLAIN), { maxLength: 2 }),
+      cause: fc.constantFrom('age' as const, 'size' as const),
+      atMs: aTimeMs,
+    },
+    PLAIN,
+  ),
   fc.record({ kind: fc.constant('keepDefaultPut' as const), keepsUnconsumed: fc.boolean() }, PLAIN),
   fc.record(
     {

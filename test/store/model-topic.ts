@@ -25,6 +25,9 @@ interface ModelMessage {
   readonly storeTimestampMs: number;
   /** Number of the message in the whole log. */
   readonly place: number;
+  isGone?: true;
+  /** Where retention has carried it. */
+  copyOffset?: number;
 }
 
 export interface ModelWaiting {
@@ -56,36 +59,48 @@ export class ModelTopic {
   readonly progress = new Map<string, ModelProgress>();
   readonly holds = new HoldsModel();
   readonly lite = new LiteModel();
-  /** By queue: how many messages have left it. */
-  readonly #mins = new Map<number, number>();
   constructor(createdAtMs: number) {
     this.createdAtMs = createdAtMs;
   }
   minOf(queueId: number): number {
-    return this.#mins.get(queueId) ?? 0;
+    const queue = this.queue(queueId);
+    const first = queue.findIndex(({ isGone }) => !isGone);
+    return first < 0 ? queue.length : first;
   }
-  removeBefore(offset: number, fromQueueId = 0, toQueueId = this.queueCount) {
-    let messageCount = 0;
+  /**
+   * @param isByCopy a carried message lies at its copy
+   * @param isSpared whether a group keeps its deliveries of messages that stay before the offset
+   */
+  removeBefore(
+    offset: number,
+    [fromQueueId = 0, toQueueId = this.queueCount]: readonly (number | undefined)[] = [],
+    isByCopy = false,
+    isSpared: (group: string) => boolean = () => false,
+  ) {
+    let [messageCount, deliveryCount] = [0, 0];
     for (let queueId = fromQueueId; queueId < toQueueId; queueId++) {
-      const kept = this.queue(queueId).slice(this.minOf(queueId));
-      const goneCount = kept.filter(({ physicalOffset }) => physicalOffset < offset).length;
-      this.#mins.set(queueId, this.minOf(queueId) + goneCount);
-      messageCount += goneCount;
-    }
-    let deliveryCount = 0;
-    for (const [key, progress] of this.progress) {
-      const queueId = Number(key.split('/')[1]);
-      const min = this.minOf(queueId);
-      const kept = progress.inFlight.filter((d) => d.queueOffset >= min);
-      deliveryCount += progress.inFlight.length - kept.length;
-      progress.inFlight = kept;
-      progress.nextOffset = Math.max(progress.nextOffset, min);
-      // Message groups that lose no message keep the count that the leader gave.
-      progress.waiting = progress.waiting.flatMap((waiting) =>
-        waiting.firstOffset >= min
-          ? waiting
-          : waitingIn(this, queueId, waiting, min, progress.nextOffset),
+      const old = this.queue(queueId).filter(({ physicalOffset }) => physicalOffset < offset);
+      const gone = old.filter(
+        ({ copyOffset = 0, isGone }) => !isGone && !(isByCopy && copyOffset >= offset),
       );
+      for (const each of gone) each.isGone = true;
+      messageCount += gone.length;
+      const min = this.minOf(queueId);
+      for (const [key, progress] of this.progress) {
+        const [group = '', ownQueueId] = key.split('/');
+        if (Number(ownQueueId) !== queueId) continue;
+        const end = gone.length === 0 || isSpared(group) ? min : Math.max(min, old.length);
+        const kept = progress.inFlight.filter((d) => d.queueOffset >= end);
+        deliveryCount += progress.inFlight.length - kept.length;
+        progress.inFlight = kept;
+        progress.nextOffset = Math.max(progress.nextOffset, min);
+        // Message groups that lose no message keep the count that the leader gave.
+        progress.waiting = progress.waiting.flatMap((waiting) =>
+          waiting.firstOffset >= end
+            ? waiting
+            : waitingIn(this, queueId, waiting, end, progress.nextOffset),
+        );
+      }
     }
     return { messageCount, deliveryCount };
   }
@@ -106,7 +121,7 @@ export function waitingIn(
 ): readonly ModelWaiting[] {
   const offsets = topic
     .queue(queueId)
-    .map((_, at) => at)
+    .flatMap(({ isGone }, at) => (isGone ? [] : at))
     .filter((at) => at >= Math.max(from, firstOffset) && at < to)
     .filter((at) => orderKeyAt(topic, queueId, at) === orderKey);
   const [first] = offsets;

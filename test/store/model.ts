@@ -77,7 +77,9 @@ export class Model {
     const min = this.minOf(topic, 0);
     if (command.kind !== 'liteMove') {
       return topic.lite.apply(command, (orderKey) => {
-        return topic.queue(0).some((_, at) => at >= min && orderKeyAt(topic, 0, at) === orderKey);
+        return topic
+          .queue(0)
+          .some(({ isGone }, at) => !isGone && orderKeyAt(topic, 0, at) === orderKey);
       });
     }
     const orderKey = topic.lite.orderKeys.get(command.liteTopic);
@@ -145,6 +147,20 @@ export class Model {
       case 'originalNote':
         // test/broker/keep-unconsumed.test.ts looks at what follows from them.
         return { kind: command.kind };
+      case 'messagesCarry':
+        for (const { physicalOffset, queueOffset } of command.messages) {
+          const found = this.topics.get(command.topic)?.queue(command.queueId)[queueOffset];
+          if (found?.physicalOffset === physicalOffset) found.copyOffset = place.offset;
+        }
+        return { kind: command.kind };
+      case 'queueThin': {
+        const { beforeOffset, queueId } = command;
+        const topic = this.topics.get(command.topic);
+        const isReader = (group: string) => this.groups.has(group);
+        const removed = topic?.removeBefore(beforeOffset, [queueId, queueId + 1], true, isReader);
+        const messageCount = removed?.messageCount ?? 0;
+        return { kind: 'queueThinned', isThinned: topic !== undefined, messageCount };
+      }
       case 'userSecretRotate':
         // test/broker/secret-rotation.test.ts looks at what follows from it.
         return this.access.apply({ ...command, kind: 'userSecretPut' });
@@ -262,9 +278,10 @@ export class Model {
   #purge(command: CommandOfKind<'topicPurge'>, { offset }: CommandPlace) {
     const { topic: name, beforeOffset, fromQueueId, toQueueId } = command;
     const topic = this.topics.get(name) ?? new ModelTopic(0);
+    const isByCopy = command.cause === 'age' || command.cause === 'size';
     return {
       kind: 'topicPurged',
-      ...topic.removeBefore(Math.min(beforeOffset, offset), fromQueueId, toQueueId),
+      ...topic.removeBefore(Math.min(beforeOffset, offset), [fromQueueId, toQueueId], isByCopy),
     };
   }
 
@@ -356,7 +373,11 @@ export class Model {
     result.advanced = true;
     this.logStart = { index, offset };
     for (const topic of this.topics.values()) {
-      const { messageCount, deliveryCount } = topic.removeBefore(offset);
+      const { messageCount, deliveryCount } = topic.removeBefore(
+        offset,
+        [],
+        command.reason !== 'loss',
+      );
       result.messageCount += messageCount;
       result.deliveryCount += deliveryCount;
     }
@@ -434,7 +455,7 @@ export class Model {
     const topic = this.topics.get(command.topic);
     const original = topic?.queue(queueId)[queueOffset];
     if (topic === undefined || original?.physicalOffset !== physicalOffset) return 'gone';
-    if (queueOffset < topic.minOf(queueId)) return 'gone';
+    if (original.isGone) return 'gone';
     if (attempts > 0) this.#noteReplay(command);
     const progress = topic.progress.get(`${group}/${queueId}`);
     const held = this.#find(group, command.topic, queueId, queueOffset)?.delivery;

@@ -130,7 +130,7 @@ function commandLines(
   columns: number,
   paint: Paint,
 ): readonly string[] {
-  const { kind, ...fields } = command;
+  const { kind, ...fields } = withoutBodies(command);
   const { scalars, lists } = partsOf(fields);
   const head = `    command  ${paint(kind, 'accent')}`;
   const width = LABELS_AT + kind.length;
@@ -138,6 +138,11 @@ function commandLines(
     ...continued({ text: head, width }, `at ${at} ${scalars}`.trim(), LABELS_AT, columns),
     ...lists.flatMap(([name, item]) => itemLines(name, item, LABELS_AT, columns)),
   ];
+}
+
+/** Bodies are printed only on request, and those of carried messages never. */
+function withoutBodies(command: Command) {
+  return command.kind === 'messagesCarry' ? { ...command, records: undefined } : command;
 }
 
 function itemLines(name: string, item: object, indent: number, columns: number): string[] {
@@ -192,7 +197,7 @@ export function recordJson(
     sizeBytes: record.sizeBytes,
   };
   if (record.kind === 'command') {
-    const { kind, ...fields } = record.command;
+    const { kind, ...fields } = withoutBodies(record.command);
     return { ...place, command: kind, fields: jsonValue('', fields) };
   }
   const { message } = record;

@@ -53,10 +53,7 @@ export const retentionOutlook = defineRequest('retentionOutlook', 1028, {
       [...a.holders, ...b.holders],
     ];
     const expiring = summed(allExpiring, (x, y) => x.firstAtMs - y.firstAtMs);
-    const holders = summed(
-      allHolders,
-      (x, y) => rankOf(y) - rankOf(x) || y.heldBytes - x.heldBytes,
-    );
+    const holders = summed(allHolders, byWeight);
     return {
       ...a,
       expiring,
@@ -68,8 +65,10 @@ export const retentionOutlook = defineRequest('retentionOutlook', 1028, {
   isLong: true,
 });
 
-function rankOf({ isOverdue }: Holder): number {
-  return isOverdue ? 1 : 0;
+/** Small backlogs are overdue too while a large one holds the log, so among the overdue the count decides. */
+export function byWeight(a: Holder, b: Holder): number {
+  const rankOf = ({ isOverdue, messageCount }: Holder) => (isOverdue ? 1 + messageCount : 0);
+  return rankOf(b) - rankOf(a) || b.heldBytes - a.heldBytes;
 }
 
 /** Keeps one entry for each backlog: the first in the order, with the message counts of all added up. */

@@ -145,10 +145,10 @@ export class StateMachine extends StateReader implements DerivedState {
   get isBatchFull(): boolean {
     const { groupAccounts, queues } = this.tables;
     const rowCount = this.#overlay.changeCount + groupAccounts.dirtyRowCount;
-    if (!this.#isInBacklog) return rowCount + 2 * queues.dirtyCount >= AUTO_FLUSH_CHANGES;
+    if (!this.#isInBacklog) return rowCount + 2 * queues.dense.dirtyCount >= AUTO_FLUSH_CHANGES;
     return (
       rowCount >= AUTO_FLUSH_CHANGES ||
-      queues.dirtyCount >= BACKLOG_BATCH_QUEUES_MAX ||
+      queues.dense.dirtyCount >= BACKLOG_BATCH_QUEUES_MAX ||
       this.#overlay.changeSizeBytes >= BACKLOG_BATCH_SIZE_BYTES_MAX
     );
   }
@@ -292,7 +292,9 @@ export class StateMachine extends StateReader implements DerivedState {
     const index = this.#appliedIndex;
     const viewWaiters = this.#takeViewWaiters();
     this.#flushAgain = false;
-    this.tables.queues.writeDirty(this.#isInBacklog ? BACKLOG_BATCH_QUEUES_MAX : HOT_TAILS_MAX);
+    this.tables.queues.dense.writeDirty(
+      this.#isInBacklog ? BACKLOG_BATCH_QUEUES_MAX : HOT_TAILS_MAX,
+    );
     this.tables.messageList.writeDirty();
     this.tables.window.writeDirty();
     this.tables.onceKeys.writeDirty();

@@ -198,9 +198,43 @@ export abstract class StateReader {
     return this.tables.queues.range(this.topicNumber(topic), queueId);
   }
 
-  /** null outside the range. */
+  /** null outside the range, and where a message has expired between carried ones (tables/messages/queues.ts). */
   queueUnit(topic: string, queueId: number, at: LocalOffset): QueueUnit | null {
     return this.tables.queues.unit(this.topicNumber(topic), queueId, at);
+  }
+
+  /** The offset of the first message at or after `at`; at least `at`, and else the queue's end if there is none. */
+  messageFrom(topic: string, queueId: number, at: number): LocalOffset {
+    return this.tables.queues.messageFrom(this.topicNumber(topic), queueId, at);
+  }
+
+  /** The first message at or after the offset; null if there is none. */
+  queueUnitFrom(topic: string, queueId: number, at: number): QueueUnit | null {
+    return this.queueUnit(topic, queueId, this.messageFrom(topic, queueId, at));
+  }
+
+  /** The last message before the offset; null if there is none. */
+  queueUnitBefore(topic: string, queueId: number, end: number): QueueUnit | null {
+    const at = this.tables.queues.messageBefore(this.topicNumber(topic), queueId, end);
+    return at === null ? null : this.queueUnit(topic, queueId, at);
+  }
+
+  /** The messages of the queue in [from, to). A difference of offsets would also count the gaps. */
+  messageCount(topic: string, queueId: number, from = 0, to = Number.POSITIVE_INFINITY): number {
+    const { queues } = this.tables;
+    const topicNumber = this.topicNumber(topic);
+    const { min, next } = queues.range(topicNumber, queueId);
+    return queues.count(topicNumber, queueId, Math.max(from, min), Math.min(to, next));
+  }
+
+  /** The first message that passes, or the queue's end. All later messages must pass too. */
+  firstMessage(topic: string, queueId: number, passes: (unit: QueueUnit) => boolean): LocalOffset {
+    return this.tables.queues.firstWhere(this.topicNumber(topic), queueId, passes);
+  }
+
+  /** Where retention has last copied the queued message that was first written at the offset; null if it has not. */
+  copyOf(physicalOffset: PhysicalOffset): PhysicalOffset | null {
+    return this.tables.queues.carried.copyOf(physicalOffset);
   }
 
   /** Message groups use this many of the first queues. null: the topic has had no ordered message. */

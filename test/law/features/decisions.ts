@@ -51,6 +51,23 @@ function retain(stage: Stage, subject: Subject, limit: Partial<Stage['cluster'][
   });
 }
 
+/** For a small world: all that was stored some seconds ago is old, until the step is closed. */
+export function ageLog(stage: Stage): Promise<boolean> {
+  const { cluster, timeline } = stage;
+  const ageMs = 1_000;
+  return decide(stage, { kind: 'expiry', topic: null, ageMs }, async () => {
+    cluster.hasTinySegments = true;
+    cluster.retention.ageMsMax = ageMs;
+    await recordRetention(stage);
+    await timeline.sleep(SETTLE_MS);
+    await stage.meanwhile(SETTLE_MS);
+    cluster.retention.ageMsMax = null;
+    await recordRetention(stage);
+    await timeline.sleep(SETTLE_MS);
+    return cluster.groups.some(({ options }) => options.log.state.logStart.offset > 0);
+  });
+}
+
 /** With `--endpoints` the command asks one broker group. That suffices for a topic of the catalogue. */
 async function deleteTopic({ cluster, operator, random }: Stage, topic: string): Promise<void> {
   const request = { kind: 'topicDelete', topic } as const;

@@ -17,6 +17,7 @@ const lastChanges = new WeakMap<Stage['cluster'], Promise<void>>();
 export function recordRetention(stage: Stage): Promise<void> {
   if (!stage.has(UNEQUAL_SETTINGS.name)) return Promise.resolve();
   const { cluster } = stage;
+  cluster.recordsRetention = true;
   const change = (lastChanges.get(cluster) ?? Promise.resolve()).then(() =>
     record(stage, {
       'retention-hours': (cluster.retention.ageMsMax ?? 0) / HOUR_MS,

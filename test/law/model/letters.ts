@@ -105,7 +105,9 @@ function takerOfLetter(
   const mayTakeLetter = (each: Decision) =>
     (each.kind === 'groupDeletion' && each.withTopics && each.group === reader.group) ||
     (['sizeLimit', 'leftBehind'].includes(each.kind) && isReplayed) ||
-    (each.kind === 'expiry' && isReplayed && ledger.keptFromMs.has(send.topic)) ||
+    (each.kind === 'expiry' &&
+      isReplayed &&
+      (each.topic === null || ledger.keptFromMs.has(send.topic))) ||
     (each.kind === 'expiry' &&
       each.topic === null &&
       mayTake(ledger, each, { reader, send }, copy));

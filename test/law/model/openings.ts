@@ -94,7 +94,10 @@ function isDuring({ fromMs, untilMs }: Interval, { atMs }: CopyEvent): boolean {
   return fromMs <= atMs && atMs <= untilMs;
 }
 
-/** A fixed queue has a gap when one broker group has removed its span, and another still has an earlier one. */
+/**
+ * A fixed queue has a gap when one broker group has removed its span, and another still has an earlier one. Any queue has
+ * one after a message that retention has carried forward.
+ */
 function isInGap({ sends }: Ledger, reset: Reset, send: Send, place: Place): boolean {
   const isRewound = (copy: Copy) => rewindsOf(copy, reset).length > 0;
   // A failover may have undone a removal.
@@ -110,7 +113,7 @@ function isInGap({ sends }: Ledger, reset: Reset, send: Send, place: Place): boo
       (copy) =>
         (isReached || (isEarlier(copy) && isRewound(copy))) &&
         isLeft(copy) &&
-        own.every(({ brokerGroup }) => brokerGroup !== copy.brokerGroup),
+        (copy.isCarried || own.every(({ brokerGroup }) => brokerGroup !== copy.brokerGroup)),
     );
   });
 }

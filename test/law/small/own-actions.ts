@@ -7,7 +7,7 @@ import { OWN_COPIES } from '../clients/classic-retrying.ts';
 import type { Seat } from '../clients/consumer-group.ts';
 import { EACH_ENTRY } from '../clients/grpc-consuming.ts';
 import type { Program } from '../clients/program.ts';
-import { purge, resetGroup } from '../features/decisions.ts';
+import { ageLog, purge, resetGroup } from '../features/decisions.ts';
 import { asFault, trouble } from '../features/faults.ts';
 import { ABILITY, type Feature, type Stage } from '../features/feature.ts';
 import { insist, newContents } from '../features/sends.ts';
@@ -173,6 +173,7 @@ const OF_OPERATORS: readonly Feature[] = [
   },
 ];
 
+export const LOG_AGES = 'the log ages';
 export const TIME_PASSES = 'time passes';
 export const SETTLING = 'consumers catch up';
 /** A retry and a save of the offset fit in. */
@@ -224,6 +225,7 @@ export const OWN_ACTIONS: readonly Feature[] = [
   ...SAME_OBJECTS,
   ...OPERATORS_SENDS,
   // Its gap is all that it does.
+  { name: LOG_AGES, perMinute: 'once', act: ageLog },
   { name: TIME_PASSES, act: async () => true },
   { name: SETTLING, act: settle },
   { name: POISON },

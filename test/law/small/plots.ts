@@ -1,6 +1,7 @@
 /** The plots without a disaster, and the list of all. */
 import { POISON, SLOW_HEADS } from '../clients/application.ts';
 import { DISASTER_PLOTS } from './disaster-plots.ts';
+import { LOG_AGES } from './own-actions.ts';
 import type { Plot } from './plot.ts';
 import {
   ABSENCES,
@@ -99,6 +100,31 @@ const IN_ANY_CLUSTER: readonly Plot[] = [
         steps.maySettle();
       }
       comeBack?.();
+    },
+  },
+  {
+    name: 'remainder',
+    weight: 6,
+    severalShare: 1,
+    fixedShare: 2,
+    members: 'any',
+    habits: ['failing listeners', POISON],
+    // Retention carries forward what is owed. Then something acts on a queue whose oldest messages are copies.
+    outline: (steps) => {
+      steps.messages(1, 4);
+      steps.mayAct(MOVES, 3);
+      steps.maySettle();
+      const comeBack = steps.open(['members are away', 'members are away', 'member pauses']);
+      steps.messages(1, 4);
+      const endAgeing = steps.open([LOG_AGES]);
+      steps.wait([0, 4_000]);
+      steps.messages(0, 2);
+      steps.mayAct([...RESETS, ...REMOVALS, ...ELECTIONS, ...MOVES, 'replay', 'topic made anew']);
+      steps.wait([0, 4_000]);
+      steps.either(comeBack, () => {
+        endAgeing();
+        steps.messages(0, 2);
+      });
     },
   },
   {

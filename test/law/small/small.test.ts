@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { SWEEP } from '../features/moves.ts';
 import { REPLICA_FEATURES } from '../features/replicas.ts';
-import { forgetsPullEpochs } from '../planted.ts';
+import { forgetsCopies, forgetsPullEpochs } from '../planted.ts';
 import { runScript } from '../run.ts';
 import { expectLawful } from '../sample.ts';
 import { shrink } from '../shrink.ts';
@@ -91,6 +91,18 @@ test('a planted bug is found, and its world shrinks to a script that only the bu
     ok(small.steps.length < script.steps.length);
     equal((await runScript(small, options)).ledger.violations.some(isLoss), true);
     return expectLawful(await runScript(small));
+  }
+  ok(false, 'not found');
+});
+
+test('a remainder is carried, and a broker that forgets the copies is found', async () => {
+  for (const script of scripts.filter(({ seed }) => plotOf(seed).name === 'remainder')) {
+    const sound = await runScript(script);
+    expectLawful(sound);
+    if (!sound.ledger.sends.some(({ copies }) => copies.some(({ isCarried }) => isCarried)))
+      continue;
+    const { ledger } = await runScript(script, { plant: forgetsCopies() });
+    if (ledger.violations.some(({ kind }) => kind === 'unaccounted')) return;
   }
   ok(false, 'not found');
 });

@@ -82,6 +82,10 @@ export class Cluster implements Network {
     ageMsMax: null,
     sizeBytesMax: null,
   };
+  /** An operator records the limits of retention. Otherwise those above apply, whatever the cluster has recorded by itself. */
+  recordsRetention = false;
+  /** Each entry of an ideal log is a segment, so that retention finds something to remove in a small world. */
+  hasTinySegments = false;
   /** Applies to every node from its next start on. */
   readonly settings: Machine['settings'] = {};
   /** Names the broker group that most faults hit, if there is one. */

@@ -33,6 +33,7 @@ export class IdealGroup extends BrokerGroup {
   /** Nothing commits before. */
   #stalledUntilMs = 0;
   readonly #segments: SegmentExtent[] = [];
+  readonly #entries: SegmentExtent[] = [];
   /** By index. */
   readonly #digests = new Map<number, string>();
   #endOffset = PhysicalOffset(0);
@@ -55,6 +56,7 @@ export class IdealGroup extends BrokerGroup {
     this.stop();
     this.options = { ...this.options, ...logs };
     this.#segments.length = 0;
+    this.#entries.length = 0;
     this.#open(kept);
   }
 
@@ -71,6 +73,7 @@ export class IdealGroup extends BrokerGroup {
       if (physicalOffset - (this.#segments.at(-1)?.physicalOffset ?? 0) >= SEGMENT_SIZE_BYTES) {
         this.#segments.push({ firstIndex: entry.index, physicalOffset });
       }
+      this.#entries.push({ firstIndex: entry.index, physicalOffset });
       this.#digests.set(entry.index, log.state.digest());
       this.#results.push(...results.map(({ kind }) => kind));
       this.#endOffset = advance(entry.payloadOffset, entry.payload.length);
@@ -90,7 +93,8 @@ export class IdealGroup extends BrokerGroup {
 
   get extent(): LogExtent {
     const removableBefore = this.options.log.state.appliedIndex;
-    return { segments: this.#segments, endOffset: this.#endOffset, removableBefore };
+    const segments = this.cluster.hasTinySegments ? this.#entries : this.#segments;
+    return { segments, endOffset: this.#endOffset, removableBefore };
   }
 
   get memberIds(): readonly NodeId[] {

@@ -31,7 +31,8 @@ export function surroundingsOf(node: BrokerNode): Surroundings {
       connectBroker: (address) => cluster.connect(caller, nodeAt(address)),
       connectNameServer: () => cluster.nameServer,
     },
-    createBroker: (wired) => counting(node, group.options.plant(tuned(node, wired))),
+    createBroker: (wired) =>
+      counting(node, withLimitsOfRun(node, group.options.plant(tuned(node, wired)))),
   };
 }
 
@@ -59,6 +60,17 @@ function tuned(node: BrokerNode, wired: BrokerOptions): BrokerOptions {
     retentionQueuesPerEntryMax: 3,
     brokerGroups: () => withStaleCopy(node, brokerGroups()),
   };
+}
+
+/** The cluster soon records the values of its files, and would miss that the run changes them. */
+function withLimitsOfRun({ group }: BrokerNode, broker: Broker): Broker {
+  const { settings } = broker;
+  const get = settings.get.bind(settings);
+  settings.get = (key, topic) => {
+    const isOwn = key.startsWith('retention-') && !group.cluster.recordsRetention;
+    return (isOwn ? settings.own[key] : undefined) ?? get(key, topic);
+  };
+  return broker;
 }
 
 /** Only the answers of the catalogue are lost. A broken link would also fail the calls beside them. */

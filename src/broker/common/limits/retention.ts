@@ -10,10 +10,18 @@ export const RETENTION = {
   /** Queues, topics and consumer groups that the leader looks at in one turn of the event loop. */
   stepsPerTurnMax: 64,
   /**
-   * Retention by size copies held messages forward only if they are at most this share of the deleted bytes; otherwise it
-   * would never end.
+   * Retention copies owed messages forward, and by size held ones, only if they are at most this share of the deleted
+   * bytes; otherwise it would never end.
    */
   carriedShareMax: 0.5,
+  /** Owed messages that are carried at a time. Each is a row in memory and in every snapshot. */
+  carriedCountMax: 32_768,
+  /** Their size. They are written again once in each retention time. */
+  carriedSizeBytesMax: 256 * 1_024 * 1_024,
+  /** Dead letters and their replays that one entry passes when it thins a queue. */
+  thinnedRowsMax: 1_024,
+  /** After a search for a remainder has found it too large, the next one waits this many times as long as that took. */
+  searchPauseFactor: 9,
   /** Held messages whose sizes are summed to find that share; the rest is estimated from them. */
   weighedHoldsMax: 4_096,
   /** Unconsumed messages are reported this long before they expire: an operator who looks once a day sees them. */

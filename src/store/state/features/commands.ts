@@ -67,6 +67,7 @@ import { spanRelease, spanReset } from './placement/span-releases.ts';
 import { quotaPut } from './quotas/commands.ts';
 import { resendAdvance } from './reconcile/resent-ranges.ts';
 import { termRunsPut } from './reconcile/term-runs.ts';
+import { messagesCarry, queueThin } from './remainder/commands.ts';
 import { settingPut } from './settings/settings.ts';
 import { standbyMarksPut } from './standbys/standby-marks.ts';
 import { groupLeave, topicLeave } from './stepwise/detach-steps.ts';
@@ -131,6 +132,8 @@ const DECLARATIONS = [
   topicKeepPut,
   keepDefaultPut,
   originalNote,
+  messagesCarry,
+  queueThin,
   quotaPut,
   settingPut,
   groupPausePut,

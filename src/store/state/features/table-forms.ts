@@ -29,6 +29,7 @@ import {
   liteSubscriptions,
   liteTopics,
 } from '../tables/lite/lite-topics.ts';
+import { carriedMessages } from '../tables/messages/carried-messages.ts';
 import { hashedFrom, hashRuns } from '../tables/messages/hash-runs.ts';
 import { oncePrints } from '../tables/messages/once-keys.ts';
 import { quotaRows } from '../tables/quotas/quota-table.ts';
@@ -367,6 +368,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   lossDetails,
   dayRules,
   staleFiles,
+  carriedMessages,
 ];
 
 export const TABLES = new TableSet(TABLE_FORMS);

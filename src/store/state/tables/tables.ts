@@ -18,6 +18,7 @@ import type { Columns, RowForm, TableSet } from './define-table.ts';
 import { GroupTable } from './groups/group-table.ts';
 import { HoldTable } from './holds/hold-table.ts';
 import { LiteTopicTable } from './lite/lite-topics.ts';
+import { CarriedMessages } from './messages/carried-messages.ts';
 import { ConsumeQueues } from './messages/consume-queues.ts';
 import { DedupWindow, type DedupWindowBounds } from './messages/dedup-window.ts';
 import { HashIndex } from './messages/hash-index.ts';
@@ -25,6 +26,7 @@ import { KeyIndex } from './messages/key-index.ts';
 import { MessageList } from './messages/message-list.ts';
 import { MessageOrder } from './messages/message-order.ts';
 import { OnceKeys } from './messages/once-keys.ts';
+import { Queues } from './messages/queues.ts';
 import { RecentIds } from './messages/recent-ids.ts';
 import { RowTrim } from './messages/row-trim.ts';
 import { QuotaTable } from './quotas/quota-table.ts';
@@ -36,7 +38,7 @@ import type { Change } from './values.ts';
 export interface Tables {
   readonly topics: TopicTable;
   readonly groups: GroupTable;
-  readonly queues: ConsumeQueues;
+  readonly queues: Queues;
   readonly order: MessageOrder;
   readonly keys: KeyIndex;
   readonly hashes: HashIndex;
@@ -77,10 +79,11 @@ export function openTables(
   const window = new DedupWindow(overlay, rows, messageList, windowBounds);
   const hashes = new HashIndex(overlay, rows, messageList);
   const keys = new KeyIndex(overlay, rows, messageList, hashes);
-  const queues = new ConsumeQueues(overlay, rows);
-  const order = new MessageOrder(overlay, queues);
   const changes: Change[] = [];
   const topics = new TopicTable(overlay, rows, meta.nextTopicNumber, changes);
+  const carried = new CarriedMessages(overlay, rows, (number) => topics.byNumber(number) !== null);
+  const queues = new Queues(new ConsumeQueues(overlay, rows), carried);
+  const order = new MessageOrder(overlay, queues);
   const admin = new AdminTable(overlay, rows);
   const floors = new QueueFloors(overlay, rows);
   const consumerOffsets: ConsumerOffsetTable = new ConsumerOffsetTable(overlay, rows, order, {
@@ -108,7 +111,7 @@ export function openTables(
     recentIds: new RecentIds(messageList, window),
     messageList,
     window,
-    trim: new RowTrim(overlay, rows, { messageList, window, keys, queues }),
+    trim: new RowTrim(overlay, rows, { messageList, window, keys, queues: queues.dense }),
     consumerOffsets,
     floors,
     subscribers: new SubscriberTable(overlay, rows),

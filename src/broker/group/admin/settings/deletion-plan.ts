@@ -1,16 +1,21 @@
 /** What retention would delete at once under another limit: its own decision, counted by topic and consumer group. */
-import { firstWhere } from '../../../../base/first-where.ts';
-import { QueueOffset } from '../../../../base/units.ts';
+
 import type { SettingKey } from '../../../../protocol/cluster-settings.ts';
 import { PLAN_LISTED_MAX, type SettingPlan } from '../../../../protocol/requests/settings.ts';
 import type { DerivedState, QueueUnit } from '../../../../store/state/derived-state.ts';
+import { QueueCut } from '../../../../store/state/features/account/queue-cut.ts';
 import { Needs } from '../../../../store/state/features/keeping/needs.ts';
 import { RETENTION } from '../../../common/limits/retention.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { backlogOf } from '../../messaging/retention/outlook-scan.ts';
 import { Pace } from '../../messaging/retention/pace.ts';
+import { findRemainder } from '../../messaging/retention/remainder.ts';
 import type { RetentionBounds } from '../../messaging/retention/retention.ts';
-import { decideLogStart, retentionLimitsOf } from '../../messaging/retention/retention-decision.ts';
+import {
+  decideLogStart,
+  type LogStartDecision,
+  retentionLimitsOf,
+} from '../../messaging/retention/retention-decision.ts';
 
 type Deletions = Omit<SettingPlan, 'brokerGroup' | 'before' | 'wasRecorded'>;
 type Deletion = Deletions['deletions'][number];
@@ -23,7 +28,7 @@ export const NO_DELETION: Deletions = {
 };
 
 export async function deletionPlan(
-  { clock, settings, state, subscribers, time }: GroupContext,
+  { clock, replica, settings, state, subscribers, time }: GroupContext,
   bounds: RetentionBounds,
   key: SettingKey,
   value: string,
@@ -38,12 +43,13 @@ export async function deletionPlan(
     nowMs: time.nowMs(),
     unpulledOffsets: () => subscribers.unpulledOffsets(Number.NEGATIVE_INFINITY),
     step: pace.step,
+    findRemainder: (starts) => findRemainder({ replica, step: pace.step }, starts),
   });
   if (decision === null) return NO_DELETION;
   const { physicalOffset } = decision.start;
   const deletedBytes = Math.max(0, physicalOffset - state.logStart.offset);
   const all: Deletion[] = [];
-  for (const _ of findDeletions(state, physicalOffset, all)) await pace.step();
+  for (const _ of findDeletions(state, decision, all)) await pace.step();
   const rankOf = ({ group }: Deletion): number => (group === '' ? 0 : 1);
   all.sort((a, b) => rankOf(b) - rankOf(a) || b.messageCount - a.messageCount);
   return {
@@ -55,21 +61,33 @@ export async function deletionPlan(
 }
 
 /** Adds the counts to `found`, and yields where the caller may pause. */
-function* findDeletions(state: DerivedState, offset: number, found: Deletion[]): Generator<void> {
+function* findDeletions(
+  state: DerivedState,
+  { owing, start }: LogStartDecision,
+  found: Deletion[],
+): Generator<void> {
+  const offset = start.physicalOffset;
   const needs = new Needs(state.tables);
-  const isGone = (unit: QueueUnit | null) => unit !== null && unit.physicalOffset < offset;
+  const isGone = (unit: QueueUnit) => unit.physicalOffset < offset;
   for (const row of state.tables.topics.all()) {
     const { topic, queueCount } = row.config;
+    const isKept = needs.keeps(topic);
     let messageCount = 0;
     for (let queueId = 0; queueId < queueCount; queueId++) {
-      const { min, next } = state.queueRange(topic, queueId);
-      const isKept = (at: number) => !isGone(state.queueUnit(topic, queueId, QueueOffset(at)));
-      messageCount += firstWhere(min, next, isKept) - min;
+      messageCount += new QueueCut(
+        state.tables.queues,
+        row.number,
+        queueId,
+        offset,
+        'copyOffset',
+      ).countFrom(0);
       yield;
     }
-    if (messageCount === 0) continue;
+    for (const { messages } of owing.filter((each) => each.topic.number === row.number))
+      messageCount -= messages.filter(({ placedAt }) => placedAt < offset).length;
+    if (messageCount <= 0) continue;
     found.push({ topic, group: '', messageCount });
-    for (const group of needs.readersOf(row)) {
+    for (const group of isKept ? [] : needs.readersOf(row)) {
       if (group === null) continue;
       const backlog = yield* backlogOf(state, needs, row, group, isGone);
       if (backlog.messageCount > 0)

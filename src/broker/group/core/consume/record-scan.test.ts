@@ -64,7 +64,7 @@ test('a turn reads a bounded share, and lets others work in between', async () =
         glance: () => null,
         learn: () => undefined,
       };
-      const scan = new RecordScan({ readRecord }, clock);
+      const scan = new RecordScan({ log: { readRecord }, state: { copyOf: () => null } }, clock);
       const unit = {
         physicalOffset: PhysicalOffset(0),
         sizeBytes,

@@ -3,10 +3,9 @@
  * are filtered out, and yields to other work.
  */
 import type { Clock } from '../../../../io/clock.ts';
-import type { CommitLog } from '../../../../store/log/commit-log.ts';
 import type { QueueUnit } from '../../../../store/state/derived-state.ts';
 import { CONSUME_LIMITS, SCAN as LIMITS } from '../../../common/limits/consume.ts';
-import { readMessage } from '../messages/message-reader.ts';
+import { type RecordSource, readMessage } from '../messages/message-reader.ts';
 import type { Matcher } from './matcher.ts';
 
 export interface UnreadMessage {
@@ -15,15 +14,15 @@ export interface UnreadMessage {
 }
 
 export class RecordScan {
-  readonly #log: Pick<CommitLog, 'readRecord'>;
+  readonly #source: RecordSource;
   readonly #clock: Clock;
   #count = 0;
   #sizeBytes = 0;
   /** When the scan last yielded. */
   #busyFromMs = 0;
 
-  constructor(log: Pick<CommitLog, 'readRecord'>, clock: Clock) {
-    this.#log = log;
+  constructor(source: RecordSource, clock: Clock) {
+    this.#source = source;
     this.#clock = clock;
   }
 
@@ -62,7 +61,7 @@ export class RecordScan {
   }
 
   async #readBatch(batch: readonly UnreadMessage[], sizeBytes: number): Promise<void> {
-    const messages = await Promise.all(batch.map(({ unit }) => readMessage(this.#log, unit)));
+    const messages = await Promise.all(batch.map(({ unit }) => readMessage(this.#source, unit)));
     for (const [at, { matcher, unit }] of batch.entries()) {
       const message = messages[at] ?? null;
       matcher.learn(unit, message !== null && matcher.matches(message));

@@ -4,7 +4,7 @@
  */
 
 import { LruCache } from '../../../../base/lru-cache.ts';
-import { QueueOffset } from '../../../../base/units.ts';
+import type { QueueOffset } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
@@ -145,8 +145,7 @@ export class Subscribers {
     const { clock, state } = this.#options;
     const fromMs = Math.max(sinceMs, clock.monotonicMs() - LIMITS.silenceMsMax);
     for (const { topic, queueId, queueOffset } of this.#pullsSince(fromMs)) {
-      const { min } = state.queueRange(topic, queueId);
-      const unit = state.queueUnit(topic, queueId, QueueOffset(Math.max(queueOffset, min)));
+      const unit = state.queueUnitFrom(topic, queueId, queueOffset);
       yield unit?.physicalOffset ?? Number.POSITIVE_INFINITY;
     }
   }

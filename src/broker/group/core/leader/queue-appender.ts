@@ -312,9 +312,7 @@ export class QueueAppender {
 
   /** Store times of a queue never fall, even when the former leader's clock was ahead of ours. */
   #lastStoredMs(topic: string, queueId: number): number {
-    const { min, next } = this.#state.queueRange(topic, queueId);
-    if (next === min) return 0;
-    return this.#state.queueUnit(topic, queueId, advance(next, -1))?.storeTimestampMs ?? 0;
+    return this.#state.queueUnitBefore(topic, queueId, Infinity)?.storeTimestampMs ?? 0;
   }
 }
 

@@ -18,7 +18,10 @@ test('records read together are those read one by one, with one read for each ru
         readCount++;
         return bytes.subarray(at, at + sizeBytes);
       };
-      const together = await readRecordsUnlessGone({ readRecord }, units);
+      const together = await readRecordsUnlessGone(
+        { log: { readRecord }, state: { copyOf: () => null } },
+        units,
+      );
       strictEqual(readCount, shapes.filter(({ gapBytes }, at) => at === 0 || gapBytes > 0).length);
       const alone = units.map((unit) => readRecord(unit.physicalOffset, unit.sizeBytes));
       deepStrictEqual(together, await Promise.all(alone));

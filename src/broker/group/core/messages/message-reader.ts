@@ -12,28 +12,36 @@ import {
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../../raft/entry.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import { type CommitLog, EntriesGone } from '../../../../store/log/commit-log.ts';
-import type { QueueUnit } from '../../../../store/state/derived-state.ts';
+import type { DerivedState, QueueUnit } from '../../../../store/state/derived-state.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { localPhysicalOf } from './shown-message.ts';
 
 const SIZE_FIELD_END = TOTAL_SIZE_AT + 4;
 
+/** The state says where retention has copied a queued message. */
+export interface RecordSource {
+  readonly log: Pick<CommitLog, 'readRecord'>;
+  readonly state: Pick<DerivedState, 'copyOf'>;
+}
+
+type Place = Pick<QueueUnit, 'physicalOffset' | 'sizeBytes'>;
+
 /** @returns null if retention has removed the message meanwhile */
 export async function readMessage(
-  log: Pick<CommitLog, 'readRecord'>,
+  source: RecordSource,
   unit: QueueUnit,
 ): Promise<StoredMessage | null> {
-  const bytes = await readRecordUnlessGone(log, unit);
+  const bytes = await readQueued(source, unit);
   return bytes === null ? null : messageOf(bytes, unit);
 }
 
 /** One message or null for each unit, read together. */
 export async function readMessages(
-  log: Pick<CommitLog, 'readRecord'>,
+  source: RecordSource,
   units: readonly QueueUnit[],
 ): Promise<readonly (StoredMessage | null)[]> {
-  const records = await readRecordsUnlessGone(log, units);
+  const records = await readRecordsUnlessGone(source, units);
   return records.map((bytes, at) => (bytes === null ? null : messageOf(bytes, units[at]!))); // one for each
 }
 
@@ -76,6 +84,8 @@ export async function findMessageAt(
 ): Promise<StoredMessage | null> {
   const physicalOffset = localPhysicalOf(state, shown);
   if (physicalOffset === null) return null;
+  const copyOffset = state.copyOf(physicalOffset);
+  if (copyOffset !== null) return readMessageAt(log, copyOffset);
   if (physicalOffset < state.logStart.offset) {
     const carriedTo = carriedHoldAt(state, physicalOffset);
     if (carriedTo !== null) return readMessageAt(log, carriedTo);
@@ -104,9 +114,18 @@ function carriedHoldAt({ holds }: Replica['state'], holdId: PhysicalOffset): Phy
   return null;
 }
 
+/** Retention may carry the message during the read. To take it for gone would skip it. */
+async function readQueued({ log, state }: RecordSource, place: Place): Promise<Uint8Array | null> {
+  const placedAt = () => state.copyOf(place.physicalOffset) ?? place.physicalOffset;
+  for (let physicalOffset = placedAt(); ; physicalOffset = placedAt()) {
+    const bytes = await readRecordUnlessGone(log, { physicalOffset, sizeBytes: place.sizeBytes });
+    if (bytes !== null || physicalOffset === placedAt()) return bytes;
+  }
+}
+
 async function readRecordUnlessGone(
   log: Pick<CommitLog, 'readRecord'>,
-  { physicalOffset, sizeBytes }: Pick<QueueUnit, 'physicalOffset' | 'sizeBytes'>,
+  { physicalOffset, sizeBytes }: Place,
 ): Promise<Uint8Array | null> {
   try {
     return await log.readRecord(physicalOffset, sizeBytes);
@@ -118,8 +137,8 @@ async function readRecordUnlessGone(
 
 /** One record or null for each unit. Adjacent records share an entry, so one read serves them all. */
 export async function readRecordsUnlessGone(
-  log: Pick<CommitLog, 'readRecord'>,
-  units: readonly Pick<QueueUnit, 'physicalOffset' | 'sizeBytes'>[],
+  source: RecordSource,
+  units: readonly Place[],
 ): Promise<readonly (Uint8Array | null)[]> {
   const runs: { readonly physicalOffset: PhysicalOffset; sizeBytes: number }[] = [];
   const places = units.map((unit) => ({ unit, runNumber: 0, from: 0, to: 0 }));
@@ -136,8 +155,12 @@ export async function readRecordsUnlessGone(
     run.sizeBytes += sizeBytes;
     place.to = run.sizeBytes;
   }
-  const read = await Promise.all(runs.map((run) => readRecordUnlessGone(log, run)));
-  return places.map(({ runNumber, from, to }) => read[runNumber]?.subarray(from, to) ?? null);
+  const read = await Promise.all(runs.map((run) => readRecordUnlessGone(source.log, run)));
+  const records = places.map(
+    ({ runNumber, from, to }) => read[runNumber]?.subarray(from, to) ?? null,
+  );
+  if (!read.includes(null)) return records;
+  return Promise.all(units.map((unit, at) => records[at] ?? readQueued(source, unit)));
 }
 
 /** A request that still has a group number was not routed. Here its offset may name a message that was not authorized. */

@@ -1,6 +1,6 @@
 /** Look-ups in the queues of a topic. */
 
-import { type LocalOffset, QueueOffset } from '../../../../base/units.ts';
+import type { LocalOffset } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
 import { isHeld } from '../../../../protocol/message/message-record.ts';
@@ -33,22 +33,13 @@ export function firstStoredFrom(
   queueId: number,
   atMs: number,
 ): LocalOffset {
-  const { min, next } = state.queueRange(topic, queueId);
-  let low: number = min;
-  let high: number = next;
-  while (low < high) {
-    const middle = Math.floor((low + high) / 2);
-    const unit = state.queueUnit(topic, queueId, QueueOffset(middle));
-    if (unit !== null && unit.storeTimestampMs < atMs) low = middle + 1;
-    else high = middle;
-  }
-  return QueueOffset(low);
+  return state.firstMessage(topic, queueId, (unit) => unit.storeTimestampMs >= atMs);
 }
 
 /** The key index still points to a purged message until its segment leaves the log. */
 export function isPurged(state: DerivedState, message: StoredMessage): boolean {
   const { topic, queueId, queueOffset } = message;
-  return !isHeld(message) && queueOffset < state.queueRange(topic, queueId).min;
+  return !isHeld(message) && state.messageFrom(topic, queueId, queueOffset) > queueOffset;
 }
 
 /** Whether the queue has a deliverable message: new, expired, or no longer blocked by its message group. */

@@ -55,7 +55,7 @@ export async function warmStanding(state: DerivedState, message: StoredMessage):
   const { physicalOffset, queueId, queueOffset, topic } = message;
   if (state.topic(topic) === null) return;
   if (isHeld(message)) return warmHold(state, topic, physicalOffset);
-  await untilWarm(state.tables.queues.warm(state.topicNumber(topic), queueId, queueOffset));
+  await untilWarm(state.tables.queues.dense.warm(state.topicNumber(topic), queueId, queueOffset));
 }
 
 /** @throws LeadershipLost */

@@ -1,5 +1,4 @@
 /** Describes a consumer group and its progress from derived state. */
-import { QueueOffset } from '../../../../base/units.ts';
 import type { DerivedState, GroupConfig } from '../../../../store/state/derived-state.ts';
 import { replays } from '../../../../store/state/features/dead-letters/replay-table.ts';
 import { exclusiveGroups } from '../../../../store/state/features/lite/lite-choices.ts';
@@ -22,14 +21,14 @@ function countDeadLetters(state: DerivedState, topic: string): GroupDescription[
   const queueId = 0;
   const { min, next } = state.queueRange(topic, queueId);
   if (min === next) return null;
-  const lastAtMs = state.queueUnit(topic, queueId, QueueOffset(next - 1))?.storeTimestampMs ?? 0;
+  const lastAtMs = state.queueUnitBefore(topic, queueId, next)?.storeTimestampMs ?? 0;
   const topicNumber = state.topicNumber(topic);
   let replayedCount = 0;
   for (const { queueOffset } of state.rows(replays).rows({ topicNumber, queueId })) {
     if (queueOffset >= min) replayedCount++;
     if (replayedCount === DEAD_LETTERS.countedReplaysMax) break;
   }
-  return { messageCount: next - min, replayedCount, lastAtMs };
+  return { messageCount: state.messageCount(topic, queueId), replayedCount, lastAtMs };
 }
 
 /** The lag counts the messages that are undelivered or unacknowledged. */
@@ -40,7 +39,6 @@ export function describeQueues(
 ): GroupDescription['queues'] {
   const queueCount = state.topic(topic)?.queueCount ?? 0;
   return Array.from({ length: queueCount }, (_, queueId) => {
-    const { min, next } = state.queueRange(topic, queueId);
     const progress = state.progress(group, topic, queueId);
     const { consumerOffset, nextOffset, inFlight, waitingCount } = progress;
     const suspects = inFlight.filter((each) => each.isSuspect && !isGivenBack(each.deliveryId));
@@ -51,7 +49,7 @@ export function describeQueues(
       nextOffset,
       inFlightCount: inFlight.length,
       ...(suspects.length > 0 && { suspectCount: suspects.length }),
-      lag: next - Math.max(nextOffset, min) + inFlight.length + waitingCount,
+      lag: state.messageCount(topic, queueId, nextOffset) + inFlight.length + waitingCount,
     };
   });
 }

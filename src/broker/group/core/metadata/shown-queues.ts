@@ -21,10 +21,12 @@ export function shownQueues<
   };
   const counted = (row: Row): Row => {
     if (!('minOffset' in row)) return shown(row);
-    const { min, next } = state.queueRange(topic, row.queueId);
-    return { ...shown(row), messageCount: next - min };
+    return { ...shown(row), messageCount: state.messageCount(topic, row.queueId) };
   };
-  if (!isFixed(layout)) return state.forks.incarnation === 0 ? rows : rows.map(counted);
+  const hasGaps =
+    state.forks.incarnation > 0 ||
+    state.tables.queues.carried.queueIdsOf(state.topicNumber(topic)).length > 0;
+  if (!isFixed(layout)) return hasGaps ? rows.map(counted) : rows;
   return rows.flatMap((row) => {
     const queue = layout.queues[row.queueId];
     if (queue === undefined || queue.own.length === 0) return [];
@@ -33,7 +35,7 @@ export function shownQueues<
       owner: queue.open === null ? queue.owner : groupId,
       epoch: queue.epoch,
       holders: min < next ? [groupId] : [],
-      messageCount: next - min,
+      messageCount: state.messageCount(topic, row.queueId),
     };
     return [{ ...shown(row), fixed }];
   });

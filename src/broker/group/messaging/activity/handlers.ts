@@ -1,6 +1,5 @@
 /** Answers the requests behind `group describe`, `group list`, `top`, `support-bundle` and the page's clients and rates. */
 
-import { QueueOffset } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import type {
   DiagnosticFile,
@@ -58,8 +57,7 @@ async function detailsOf(context: GroupContext, sources: ActivitySources, group:
     for (let queueId = 0; queueId < queueCount; queueId++) {
       const { consumerOffset, inFlight } = state.progress(group, topic, queueId);
       for (const { clientId } of inFlight) addTo(inFlightCounts, clientId, 1);
-      const { min } = state.queueRange(topic, queueId);
-      const queueOffset = QueueOffset(Math.max(consumerOffset, min));
+      const queueOffset = state.messageFrom(topic, queueId, consumerOffset);
       const unit = state.queueUnit(topic, queueId, queueOffset);
       if (unit === null) continue;
       const { attempt = 0, clientId = '' } =

@@ -140,7 +140,7 @@ export class DeadLetterMover {
   async #read({ topic, queueId, queueOffset }: DeliveryName): Promise<StoredMessage | null> {
     const { log, state } = this.#context.replica;
     const unit = state.queueUnit(topic, queueId, queueOffset);
-    return unit === null ? null : readMessage(log, unit);
+    return unit === null ? null : readMessage({ log, state }, unit);
   }
 }
 

@@ -99,13 +99,17 @@ export class DeadLetters {
     const queue = state.shownQueue(topic, QUEUE_ID);
     let at = QueueOffset(Math.max(min, Math.min(queue.localBefore(from, backCount), end)));
     let sizeBytes = 0;
-    const last = at + DEAD_LETTERS.readPerPageMax;
-    while (at < end && at < last && letters.length < Math.min(countMax, DEAD_LETTERS.perPageMax)) {
+    let readsLeft: number = DEAD_LETTERS.readPerPageMax;
+    while (
+      at < end &&
+      readsLeft-- > 0 &&
+      letters.length < Math.min(countMax, DEAD_LETTERS.perPageMax)
+    ) {
       const letter = await this.#read(topic, group, at);
       sizeBytes += letter?.unit.sizeBytes ?? 0;
       if (letters.length > 0 && sizeBytes > DEAD_LETTERS.pageSizeBytesMax) break;
       if (letter !== null) letters.push(this.#describe(letter));
-      at = QueueOffset(at + 1);
+      at = state.messageFrom(topic, QUEUE_ID, at + 1);
     }
     return { kind: 'deadLetters', letters, next: queue.shown(at), end: queue.shown(end) };
   }
@@ -238,7 +242,7 @@ export class DeadLetters {
   async #originalOf({ message, death }: Letter, topic: string): Promise<StoredMessage | null> {
     const { log, state } = this.#context.replica;
     const unit = death?.topic === topic && state.queueUnit(topic, death.queueId, death.queueOffset);
-    const died = unit ? await readMessage(log, unit) : null;
+    const died = unit ? await readMessage({ log, state }, unit) : null;
     // If a retry has died, the consumer group must get the original of that.
     const found =
       died !== null && isOriginal(died, message)
@@ -251,7 +255,7 @@ export class DeadLetters {
   async #read(topic: string, group: string, queueOffset: QueueOffset): Promise<Letter | null> {
     const { log, state } = this.#context.replica;
     const unit = state.queueUnit(topic, QUEUE_ID, queueOffset);
-    const message = unit === null ? null : await readMessage(log, unit);
+    const message = unit === null ? null : await readMessage({ log, state }, unit);
     if (unit === null || message === null) return null;
     if (!message.properties.has(MESSAGE_PROPERTY.deadLetterOriginTopic)) return null;
     const death = parseDeath(message.properties.get(MESSAGE_PROPERTY.death));

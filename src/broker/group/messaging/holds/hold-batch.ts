@@ -3,7 +3,7 @@ import type { Hold } from '../../../../store/state/tables/holds/hold-table.ts';
 import { HOLDS } from '../../../common/limits/produce.ts';
 
 /** The first holds that fit in one entry; at least one. */
-export function firstEntryOf<T extends Hold>(holds: readonly T[]): readonly T[] {
+export function firstEntryOf<T extends Pick<Hold, 'sizeBytes'>>(holds: readonly T[]): readonly T[] {
   let sizeBytes = 0;
   return holds.filter((hold, at) => {
     sizeBytes += hold.sizeBytes;
@@ -11,7 +11,7 @@ export function firstEntryOf<T extends Hold>(holds: readonly T[]): readonly T[] 
   });
 }
 
-export function sizeBytesOf(holds: readonly Hold[]): number {
+export function sizeBytesOf(holds: readonly Pick<Hold, 'sizeBytes'>[]): number {
   return holds.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
 }
 

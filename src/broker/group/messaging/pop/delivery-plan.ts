@@ -304,25 +304,31 @@ class Planner {
     while (view.nextOffset < view.end && this.#scansLeft > 0) {
       this.#scansLeft--;
       const unit = this.#unit(view, view.nextOffset);
-      const isGated = unit !== null && view.nextOffset >= view.orderedEnd;
+      if (unit === null) {
+        const { state, topic } = this.#options;
+        const at = state.messageFrom(topic, view.queueId, view.nextOffset + 1);
+        this.#advance(view, Math.min(at, view.end) - view.nextOffset);
+        continue;
+      }
+      const isGated = view.nextOffset >= view.orderedEnd;
       if (isGated && isOrdered(unit, this.#options.isInQueueOrder)) return;
-      if (unit !== null && this.#hasToWait(view, unit)) {
+      if (this.#hasToWait(view, unit)) {
         view.order.hold(unit.orderKey, view.nextOffset);
         view.hasWaiting = true;
         this.#noteOrder(view, unit.orderKey);
         this.#advance(view);
         continue;
       }
-      const mayMatch = unit !== null && this.#mayMatch(unit);
+      const mayMatch = this.#mayMatch(unit);
       if (mayMatch === null) {
         this.#lookAhead(view);
         return;
       }
-      if (unit !== null && mayMatch) {
+      if (mayMatch) {
         heads.set(view, unit);
         return;
       }
-      if (unit !== null && this.#stopsAt(view, unit)) return;
+      if (this.#stopsAt(view, unit)) return;
       this.#advance(view);
     }
   }
@@ -361,11 +367,11 @@ class Planner {
     else keys.add(orderKey);
   }
 
-  #advance(view: QueueView): void {
-    view.nextOffset = advance(view.nextOffset, 1);
+  #advance(view: QueueView, count = 1): void {
+    view.nextOffset = advance(view.nextOffset, count);
     this.#touched.add(view);
     const { queueId } = view;
-    this.#passedCounts.set(queueId, (this.#passedCounts.get(queueId) ?? 0) + 1);
+    this.#passedCounts.set(queueId, (this.#passedCounts.get(queueId) ?? 0) + count);
   }
 
   #mayMatch(unit: QueueUnit): boolean | null {

@@ -151,7 +151,7 @@ export class LostAnswers {
       const unit = replica.state.queueUnit(topic, queueId, queueOffset);
       if (typeof inFlight === 'string' || unit === null) return null;
       const topicNumber = replica.state.topicNumber(topic);
-      const stored = await readMessage(replica.log, unit);
+      const stored = await readMessage(replica, unit);
       if (stored === null) return null;
       const reader = readerOf(request);
       const message = isForeign(stored, reader) ? await bodies.one(stored, reader) : stored;

@@ -89,7 +89,7 @@ export class PopDispatcher {
   constructor(context: GroupContext, options: PopDispatcherOptions) {
     this.#context = context;
     this.#options = options;
-    this.#scan = new RecordScan(context.replica.log, context.clock);
+    this.#scan = new RecordScan(context.replica, context.clock);
     this.#stopped = new StoppedPolls(context, options.topic);
   }
 
@@ -330,7 +330,7 @@ export class PopDispatcher {
   async #read(term: Term, { poll, plan }: PlannedPoll): Promise<readonly PlannedMessage[]> {
     const messages: PlannedMessage[] = [];
     const units = plan.picks.map(({ unit }) => unit);
-    const stored = await readMessages(this.#context.replica.log, units);
+    const stored = await readMessages(this.#context.replica, units);
     const ids: string[][] = [];
     for (const [at, pick] of plan.picks.entries()) {
       const message = stored[at] ?? null;

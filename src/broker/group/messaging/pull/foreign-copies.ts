@@ -72,7 +72,7 @@ export class ForeignCopies implements LeaderTask {
       if (unit?.tagsCode !== ADDRESSED_TAGS_CODE || matcher.glance(unit) === true) break;
       units.push(unit);
     }
-    const scan = new RecordScan(replica.log, clock);
+    const scan = new RecordScan(replica, clock);
     scan.beginTurn();
     await scan.read(units.map((unit) => ({ matcher, unit })));
     const firstLeft = units.findIndex((unit) => matcher.glance(unit) !== false);

@@ -28,12 +28,17 @@ export async function pendingRetryCount(
   for (let queueId = 0; queueId < queueCount; queueId++) {
     const { min, next } = state.queueRange(retryTopic, queueId);
     let at = Math.max(min, state.inFlightOf(group, retryTopic, queueId).nextOffset);
-    for (; at < next && places.length < LIMITS.countedMax; at++) {
+    for (
+      ;
+      at < next && places.length < LIMITS.countedMax;
+      at = state.messageFrom(retryTopic, queueId, at + 1)
+    ) {
       const place = { topic: retryTopic, queueId, queueOffset: QueueOffset(at) };
       const unit = state.queueUnit(retryTopic, queueId, place.queueOffset);
-      if (unit !== null && !isSkippedRetry(state, group, place)) places.push(unit.physicalOffset);
+      if (unit !== null && !isSkippedRetry(state, group, place))
+        places.push(state.copyOf(unit.physicalOffset) ?? unit.physicalOffset);
     }
-    count += Math.max(0, next - at);
+    count += state.messageCount(retryTopic, queueId, at);
   }
   for (const place of places) {
     try {

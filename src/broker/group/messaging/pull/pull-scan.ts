@@ -5,12 +5,7 @@
  * are waited for.
  */
 
-import {
-  advance,
-  type LocalOffset,
-  QueueOffset,
-  type WithLocalOffsets,
-} from '../../../../base/units.ts';
+import { type LocalOffset, QueueOffset, type WithLocalOffsets } from '../../../../base/units.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
 import type {
   DerivedState,
@@ -78,7 +73,7 @@ export function scanQueue(options: PullScanOptions): PullScan {
         sizeBytes += unit.sizeBytes;
       }
     }
-    at = advance(at, 1);
+    at = QueueOffset(Math.min(end, state.messageFrom(topic, queueId, at + 1)));
   }
   return { units, nextOffset: at, invisibleUntilMs: null };
 }

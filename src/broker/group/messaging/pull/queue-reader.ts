@@ -91,7 +91,7 @@ export class QueueReader {
   }
 
   #readRecords(units: readonly QueueUnit[]): Promise<readonly (Uint8Array | null)[]> {
-    const read = () => readRecordsUnlessGone(this.#context.replica.log, units);
+    const read = () => readRecordsUnlessGone(this.#context.replica, units);
     const behindBytes = this.#endOffset - (units[0]?.physicalOffset ?? this.#endOffset);
     if (behindBytes < COLD_READS.behindBytesMin) return read();
     const sizeBytes = units.reduce((sum, unit) => sum + unit.sizeBytes, 0);

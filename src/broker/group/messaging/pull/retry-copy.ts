@@ -77,7 +77,8 @@ export async function originalOf(
   const named = descentOf(copy)?.original ?? null;
   if (named === null) return null;
   const unit = state.queueUnit(topic, named.queueId, named.queueOffset);
-  const found = unit?.physicalOffset === named.physicalOffset ? await readMessage(log, unit) : null;
+  const found =
+    unit?.physicalOffset === named.physicalOffset ? await readMessage({ log, state }, unit) : null;
   // `site reconcile` stores copies whose places are those of another broker group's log.
   return found !== null && messageIdOf(found) === messageIdOf(copy) ? found : null;
 }

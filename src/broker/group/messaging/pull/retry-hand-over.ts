@@ -9,7 +9,7 @@
  */
 
 import { assert } from '../../../../base/assert.ts';
-import { advance, QueueOffset, type Term } from '../../../../base/units.ts';
+import { QueueOffset, type Term } from '../../../../base/units.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
 import { sourcePlaceOf } from '../../../../protocol/message/migration-marks.ts';
 import { deadLetterOf } from '../../../../protocol/message-contents.ts';
@@ -126,7 +126,11 @@ export class RetryHandOver {
     const copies: Copy[] = [];
     const from = this.#firstOf(queue);
     let at = from;
-    for (; at < end && copies.length < LIMITS.countMax; at = advance(at, 1)) {
+    for (
+      ;
+      at < end && copies.length < LIMITS.countMax;
+      at = replica.state.messageFrom(topic, queueId, at + 1)
+    ) {
       const copy = await this.#read(queue, at);
       if (copy === null) continue;
       if (!this.#isGivenUp(copy) && replica.state.pulling.queues(group, copy.origin).size > 0) {
@@ -147,7 +151,7 @@ export class RetryHandOver {
   async #read({ group, topic, queueId }: GroupQueue, queueOffset: QueueOffset) {
     const { log, state } = this.#context.replica;
     const unit = state.queueUnit(topic, queueId, queueOffset);
-    const message = unit === null ? null : await readMessage(log, unit);
+    const message = unit === null ? null : await readMessage({ log, state }, unit);
     if (message === null) return null;
     const copy = { group, queueOffset, message, origin: consumedTopicOf(group, message) };
     // A member sends a copy of its own to any broker group, also to one that never had the topic.

@@ -119,7 +119,7 @@ async function skipQueued(
   const skipped = new Set<QueueOffset>();
   for (let at = first; at < end; at = advance(at, 1)) {
     const unit = isNoted(at) ? null : state.queueUnit(topic, queueId, at);
-    const copy = unit === null ? null : await readMessage(log, unit);
+    const copy = unit === null ? null : await readMessage({ log, state }, unit);
     if (copy !== null && (await isSkipped(context, skip, copy))) skipped.add(at);
   }
   const note = { deadLetterTopic: topic, letterQueueId: queueId, runId: SKIPPED_BY_RESET };

@@ -1,7 +1,7 @@
 /** Looks up messages for operators and their tools. A held message is in no queue, and only its offset id finds it. */
 
 import { concatBytes } from '../../../../base/bytes.ts';
-import { advance, QueueOffset } from '../../../../base/units.ts';
+import { QueueOffset } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import {
   encodePlacedRecord,
@@ -161,17 +161,14 @@ function queuesOf(
   return Array.from({ length: config.queueCount }, (_, queueId) => {
     const { min: minOffset, next: nextOffset } = state.queueRange(topic, queueId);
     const storedBefore = (offset: QueueOffset): number =>
-      offset > minOffset
-        ? (state.queueUnit(topic, queueId, advance(offset, -1))?.storeTimestampMs ?? 0)
-        : 0;
+      state.queueUnitBefore(topic, queueId, offset)?.storeTimestampMs ?? 0;
     const saved =
       group === null ? QueueOffset(0) : state.progress(group, topic, queueId).consumerOffset;
     const consumerOffset = isBroadcasting ? nextOffset : saved;
     const shown = (queueOffset: QueueOffset) =>
       shownOffsetOf(state, { topic, queueId, queueOffset });
     const first = state.queueUnit(topic, queueId, minOffset);
-    const waitingOffset = QueueOffset(Math.max(minOffset, consumerOffset));
-    const waiting = group === null ? null : state.queueUnit(topic, queueId, waitingOffset);
+    const waiting = group === null ? null : state.queueUnitFrom(topic, queueId, consumerOffset);
     return {
       ...(first !== null && { firstStoredMs: first.storeTimestampMs }),
       ...(waiting !== null && { waitingStoredMs: waiting.storeTimestampMs }),

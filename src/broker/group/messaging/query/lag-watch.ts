@@ -142,7 +142,5 @@ function sumOf(group: string, topics: readonly TopicLag[]): GroupLag {
 type Queue = ReturnType<typeof describeQueues>[number];
 
 function oldestOf(state: DerivedState, { topic, queueId, consumerOffset }: Queue) {
-  const { min } = state.queueRange(topic, queueId);
-  const first = consumerOffset > min ? consumerOffset : min;
-  return state.queueUnit(topic, queueId, first);
+  return state.queueUnitFrom(topic, queueId, consumerOffset);
 }

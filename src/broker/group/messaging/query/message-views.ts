@@ -174,11 +174,15 @@ async function browse(
   let sizeBytes = 0;
   const queue = state.shownQueue(topic, queueId);
   let at: number = Math.max(min, queue.localBefore(queueOffset, backCount));
-  for (; at < end; at++) {
+  for (
+    at = state.messageFrom(topic, queueId, at);
+    at < end;
+    at = state.messageFrom(topic, queueId, at + 1)
+  ) {
     if (messages.length >= Math.min(request.countMax, FOUND.countMax)) break;
     if (sizeBytes > FOUND.sizeBytesMax) break;
     const unit = state.queueUnit(topic, queueId, QueueOffset(at));
-    const stored = unit === null ? null : await readMessage(log, unit);
+    const stored = unit === null ? null : await readMessage({ log, state }, unit);
     if (stored === null) continue;
     messages.push(shownMessageOf(state, stored, NO_DELIVERY));
     sizeBytes += stored.body.length;

@@ -87,7 +87,7 @@ async function* walkQueues({ clock, replica, state }: GroupContext, walk: Walk) 
       bytes += head.unit.sizeBytes;
       advance(head.run);
     }
-    yield* (await readMessages(replica.log, units)).filter((message) => message !== null);
+    yield* (await readMessages(replica, units)).filter((message) => message !== null);
   }
 }
 
@@ -99,13 +99,10 @@ function runOf(state: DerivedState, topic: string, queueId: number, walk: Walk):
   if (!hasQueue(state, topic, queueId)) return { topic, queueId, first: 0, end: 0 };
   const { min, next } = state.queueRange(topic, queueId);
   const firstFrom = (position: number): number => {
-    const passes = (at: number): boolean => {
-      const unit = state.queueUnit(topic, queueId, QueueOffset(at));
-      return unit !== null && shownPhysicalOf(state, unit.physicalOffset) >= position;
-    };
+    const passes = (unit: QueueUnit) => shownPhysicalOf(state, unit.physicalOffset) >= position;
     // Most positions are at an end of the queue.
-    if (min === next || !passes(next - 1)) return next;
-    return passes(min) ? min : firstWhere(min, next, passes);
+    const last = state.queueUnitBefore(topic, queueId, next);
+    return last === null || !passes(last) ? next : state.firstMessage(topic, queueId, passes);
   };
   const storedFrom = (atMs: number) => firstStoredFrom(state, topic, queueId, atMs);
   const { fromMs, high, low, toMs } = walk;
@@ -121,7 +118,9 @@ function runOf(state: DerivedState, topic: string, queueId: number, walk: Walk):
 function takeUnit(state: DerivedState, run: Run, isForward: boolean): QueueUnit | null {
   const { queueId, topic } = run;
   if (!hasQueue(state, topic, queueId)) return null;
-  run.first = Math.max(run.first, state.queueRange(topic, queueId).min);
+  run.first = state.messageFrom(topic, queueId, run.first);
+  run.end =
+    (state.tables.queues.messageBefore(state.topicNumber(topic), queueId, run.end) ?? -1) + 1;
   if (run.first >= run.end) return null;
   return state.queueUnit(topic, queueId, QueueOffset(isForward ? run.first++ : --run.end));
 }

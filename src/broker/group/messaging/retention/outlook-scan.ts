@@ -1,7 +1,6 @@
 /** Finds the unconsumed messages that retention will soon remove, and those that it may not remove. */
 import { firstWhere } from '../../../../base/first-where.ts';
-import { QueueOffset } from '../../../../base/units.ts';
-import type { Expiring, Holder } from '../../../../protocol/requests/outlook.ts';
+import { byWeight, type Expiring, type Holder } from '../../../../protocol/requests/outlook.ts';
 import type { DerivedState, QueueUnit } from '../../../../store/state/derived-state.ts';
 import { replays } from '../../../../store/state/features/dead-letters/replay-table.ts';
 import { Needs, type Reader } from '../../../../store/state/features/keeping/needs.ts';
@@ -55,9 +54,9 @@ export function* scanOutlook(sources: OutlookSources): Generator<void, WholeOutl
       } as const;
       const kept = isKept ? yield* backlogOf(state, needs, topic, reader, () => true) : null;
       if (kept?.oldest) {
-        const { physicalOffset, storeTimestampMs: oldestMs } = kept.oldest;
-        const heldBytes = Math.max(0, extent.endOffset - physicalOffset);
-        const isOverdue = physicalOffset < overdueBefore;
+        const oldestMs = kept.oldest.storeTimestampMs;
+        const heldBytes = Math.max(0, extent.endOffset - kept.heldFrom);
+        const isOverdue = kept.heldFrom < overdueBefore;
         holders.push({ ...whose, messageCount: kept.messageCount, oldestMs, heldBytes, isOverdue });
       }
       if (group === '' || !mayExpire) continue;
@@ -70,7 +69,7 @@ export function* scanOutlook(sources: OutlookSources): Generator<void, WholeOutl
   }
   return {
     expiring: expiring.sort((a, b) => a.firstAtMs - b.firstAtMs),
-    holders: holders.sort((a, b) => b.heldBytes - a.heldBytes),
+    holders: holders.sort(byWeight),
   };
 }
 
@@ -111,6 +110,13 @@ function expiryIn(
     Math.min(Math.max(byAge(unit), unit.storeTimestampMs + minMs), unit.storeTimestampMs + ownMs);
 }
 
+interface FoundBacklog {
+  readonly oldest: QueueUnit | null;
+  readonly messageCount: number;
+  /** The physical offset from which it needs the log. */
+  readonly heldFrom: number;
+}
+
 /** The reader's unfinished messages among those at the front of each queue for which `isDue` holds. */
 export function* backlogOf(
   state: DerivedState,
@@ -118,26 +124,32 @@ export function* backlogOf(
   { config: { queueCount, topic }, number }: Topic,
   reader: Reader,
   isDue: (unit: QueueUnit) => boolean,
-): Generator<void, { readonly oldest: QueueUnit | null; readonly messageCount: number }> {
+): Generator<void, FoundBacklog> {
   let oldest: QueueUnit | null = null;
   let messageCount = 0;
+  let heldFrom = Number.POSITIVE_INFINITY;
   for (let queueId = 0; queueId < queueCount; queueId++) {
     const { min, next } = state.queueRange(topic, queueId);
     if (min === next) continue;
     yield;
-    const unitAt = (at: number) => state.queueUnit(topic, queueId, QueueOffset(at));
     const first = needs.firstOf(reader, number, queueId);
-    const unit = unitAt(first);
+    const unit = state.queueUnit(topic, queueId, first);
     if (unit === null || !isDue(unit)) continue;
     if (oldest === null || unit.physicalOffset < oldest.physicalOffset) oldest = unit;
-    const isPast = (at: number) => {
-      const found = unitAt(at);
-      return found === null || !isDue(found);
-    };
-    const end = isPast(next - 1) ? firstWhere(first, next, isPast) : next;
-    messageCount += unfinishedCount(state, reader, { topic, queueId, first, end });
+    const last = state.queueUnitBefore(topic, queueId, next) ?? unit;
+    const end = isDue(last) ? next : state.firstMessage(topic, queueId, (each) => !isDue(each));
+    const count = unfinishedCount(state, reader, { topic, queueId, first, end });
+    messageCount += count;
+    // A backlog that has outgrown its carried part needs the log from the first message that was not carried.
+    const { min: denseMin } = state.tables.queues.dense.range(number, queueId);
+    const hasOutgrown = count > state.messageCount(topic, queueId, first, denseMin);
+    const uncarried = hasOutgrown
+      ? state.queueUnitFrom(topic, queueId, Math.max(first, denseMin))
+      : null;
+    const placedAt = state.copyOf(unit.physicalOffset) ?? unit.physicalOffset;
+    heldFrom = Math.min(heldFrom, placedAt, uncarried?.physicalOffset ?? placedAt);
   }
-  return { oldest, messageCount };
+  return { oldest, messageCount, heldFrom };
 }
 
 interface Stretch {
@@ -153,11 +165,14 @@ function unfinishedCount(
   reader: Reader,
   { topic, queueId, first, end }: Stretch,
 ): number {
-  const countMax = Math.max(0, end - first);
+  const countMax = state.messageCount(topic, queueId, first, end);
   if (reader !== null) {
     const { inFlight, nextOffset, waitingCount } = state.progress(reader, topic, queueId);
     const inFlightCount = inFlight.filter(({ queueOffset }) => queueOffset < end).length;
-    return Math.min(countMax, Math.max(0, end - nextOffset) + inFlightCount + waitingCount);
+    return Math.min(
+      countMax,
+      state.messageCount(topic, queueId, nextOffset, end) + inFlightCount + waitingCount,
+    );
   }
   const queue = { topicNumber: state.topicNumber(topic), queueId };
   let replayedCount = 0;

@@ -4,6 +4,9 @@ import type { Cut } from '../../core/leader/stepwise-removal.ts';
 /** The account visits each consumer group in each queue that loses messages. This many visits cost as much as one queue. */
 const GROUPS_PER_QUEUE_COST = 8;
 
+/** In queues. */
+const TOPIC_COST = 2;
+
 export type { Cut };
 
 export class RemovalBatches {
@@ -36,7 +39,9 @@ export class RemovalBatches {
     let countBefore = this.#queueCount;
     for (let toQueueId = 1; toQueueId <= queueCount; toQueueId++) {
       const { min, next } = state.queueRange(topic, toQueueId - 1);
-      if (min < next) this.#queueCount += weight;
+      // What the topic keeps is looked up once for each of its commands.
+      if (min < next)
+        this.#queueCount += weight + (this.#queueCount === countBefore ? TOPIC_COST : 0);
       const isFull = this.#queueCount >= this.#queueCountMax;
       const isLast = toQueueId === queueCount;
       if (!(isLast || isFull) || this.#queueCount === countBefore) continue;

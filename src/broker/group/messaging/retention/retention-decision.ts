@@ -4,7 +4,8 @@
  * - everything removed is older than the age limit; or the rest is at least the size limit, and everything removed is
  *   consumed (unconsumed.ts);
  * - held messages there are rewritten first (holds/hold-carrier.ts); by size, only if that frees space;
- * - no topic loses a message within its own minimum retention, or one that it keeps as unconsumed (keeping/needs.ts);
+ * - no topic loses a message within its own minimum retention;
+ * - what topics keep as unconsumed (keeping/needs.ts) lies later, or is little enough to be rewritten (remainder.ts);
  * - the replica no longer needs the segments, for itself or for its peers (H17).
  *
  * Disk usage does not matter here, except that with a full disk the replica waits for no peer. A full disk refuses
@@ -16,15 +17,16 @@
 
 import { HOUR_MS } from '../../../../base/durations.ts';
 import { firstWhere } from '../../../../base/first-where.ts';
-import { QueueOffset } from '../../../../base/units.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { LogExtent, SegmentExtent } from '../../../../replica/replica.ts';
-import type { Change, DerivedState } from '../../../../store/state/derived-state.ts';
+import type { Change, DerivedState, QueueUnit } from '../../../../store/state/derived-state.ts';
 import { Needs } from '../../../../store/state/features/keeping/needs.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { RETENTION } from '../../../common/limits/retention.ts';
 import { liteHomeOf, topicOfLiteHome } from '../../../common/names.ts';
 import { keysKeptMs, periodMsOf } from '../once/period.ts';
 import type { Step } from './pace.ts';
+import type { OwingQueue, Remainder } from './remainder.ts';
 import { offsetsIn, unconsumedOffsets, unconsumedOffsetsOf } from './unconsumed.ts';
 
 export interface RetentionLimits {
@@ -50,6 +52,8 @@ export type SegmentStart = SegmentExtent;
 export interface LogStartDecision {
   readonly start: SegmentStart;
   readonly reason: 'age' | 'size';
+  /** The queues that must be thinned first. */
+  readonly owing: readonly OwingQueue[];
 }
 
 export interface DecisionOptions {
@@ -60,6 +64,7 @@ export interface DecisionOptions {
   /** The physical offsets that running broadcasting consumers read next. A call may omit what an earlier call returned. */
   readonly unpulledOffsets: () => Iterable<number>;
   readonly step: Step;
+  readonly findRemainder: (starts: readonly SegmentStart[]) => Promise<Remainder | null>;
 }
 
 /** A change that can make a decision wrong. */
@@ -73,12 +78,20 @@ export async function decideLogStart(options: DecisionOptions): Promise<LogStart
   if (last === undefined) return null;
   const topics = state.topics().map(({ topic }) => topic);
   const old = await startsUpTo(protectedOffsets(options, topics, last), wanted, step);
-  const allowed = await startsUpTo(keptOffsets(state, last), old, step);
+  const pulled = await startsUpTo(options.unpulledOffsets(), old.slice(oldCount), step);
+  const consumed = await startsUpTo(unconsumedOffsets(state), pulled, step);
+  const possible = [...old.slice(0, oldCount), ...consumed];
+  const free = await startsUpTo(keptOffsets(state, last), possible, step);
+  const mayCarry = free.length < possible.length && state.featureLevel >= LEVEL_OF.keepOwed;
+  const remainder = mayCarry ? await options.findRemainder(possible.slice(free.length)) : null;
+  const allowed =
+    remainder === null ? free : possible.slice(0, possible.indexOf(remainder.start) + 1);
 
-  const bySize = await lastBySize(allowed.slice(oldCount), options);
-  if (bySize !== undefined) return { start: bySize, reason: 'size' };
-  const byAge = allowed.slice(0, oldCount).at(-1);
-  return byAge === undefined ? null : { start: byAge, reason: 'age' };
+  const bySize = lastWithFewHolds(state, allowed.slice(oldCount));
+  const start = bySize ?? allowed.slice(0, oldCount).at(-1);
+  if (start === undefined) return null;
+  const owing = free.includes(start) ? [] : (remainder?.queues ?? []);
+  return { start, reason: bySize === undefined ? 'age' : 'size', owing };
 }
 
 /** The log starts that the limits call for, ascending. The first `oldCount` of them are due to age. */
@@ -117,7 +130,12 @@ export async function confirmLogStart(
       if (change.kind !== 'rewind') {
         yield* protectedOffsets(options, [change.name, liteHomeOf(change.name)], start);
       } else if (reason === 'size') {
-        yield* unconsumedOffsetsOf(options.state, change.group, change.topic);
+        yield* unconsumedOffsetsOf(
+          options.state,
+          new Needs(options.state.tables),
+          change.group,
+          change.topic,
+        );
       }
     }
   }
@@ -153,18 +171,16 @@ function isOldBefore(
   return storeTimestampMs !== null && storeTimestampMs <= nowMs - ageMsMax;
 }
 
-async function lastBySize(
+function lastWithFewHolds(
+  state: DerivedState,
   starts: readonly SegmentStart[],
-  { state, step, unpulledOffsets }: DecisionOptions,
-): Promise<SegmentStart | undefined> {
-  const pulled = await startsUpTo(unpulledOffsets(), starts, step);
-  const consumed = await startsUpTo(unconsumedOffsets(state), pulled, step);
-  const last = consumed.at(-1);
+): SegmentStart | undefined {
+  const last = starts.at(-1);
   if (last === undefined) return undefined;
   const goneBytes = last.physicalOffset - state.logStart.offset;
   if (heldBytesBefore(state, last) <= goneBytes * RETENTION.carriedShareMax) return last;
   const heldFrom = state.holds.firstOffset() ?? Number.POSITIVE_INFINITY;
-  return consumed.findLast(({ physicalOffset }) => physicalOffset <= heldFrom);
+  return starts.findLast(({ physicalOffset }) => physicalOffset <= heldFrom);
 }
 
 /** If there are too many to examine, assumes that all held messages lie before the start. */
@@ -205,18 +221,9 @@ function* protectedOffsets(
       yield Number.POSITIVE_INFINITY;
       continue;
     }
-    yield* offsetsIn(state, topic, (queueId) => {
-      const { min, next } = state.queueRange(topic, queueId);
-      // Store times of a queue never fall.
-      const isKept = (at: number) => {
-        const unit = state.queueUnit(topic, queueId, QueueOffset(at));
-        return (
-          unit === null ||
-          unit.storeTimestampMs > youngAfterMs ||
-          unit.physicalOffset >= start.physicalOffset
-        );
-      };
-      return QueueOffset(firstWhere(min, next, isKept));
-    });
+    // Store times of a queue never fall.
+    const isKept = ({ physicalOffset, storeTimestampMs }: QueueUnit) =>
+      storeTimestampMs > youngAfterMs || physicalOffset >= start.physicalOffset;
+    yield* offsetsIn(state, topic, (queueId) => state.firstMessage(topic, queueId, isKept));
   }
 }

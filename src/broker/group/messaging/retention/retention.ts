@@ -14,6 +14,7 @@ import { LogIndex, PhysicalOffset, type Term } from '../../../../base/units.ts';
 import { PeriodicTask } from '../../../../io/periodic-task.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import type { Change } from '../../../../store/state/derived-state.ts';
+import { RETENTION } from '../../../common/limits/retention.ts';
 import type { GroupContext, LeaderTask } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 import { type EncodedRecord, Proposer } from '../../core/leader/proposer.ts';
@@ -21,6 +22,8 @@ import { needsSteps } from '../../core/leader/stepwise-removal.ts';
 import { firstUnarchivedOf } from '../archive/archived-end.ts';
 import type { HoldCarrier } from '../holds/hold-carrier.ts';
 import { Pace } from './pace.ts';
+import { findRemainder } from './remainder.ts';
+import { carryRemainder } from './remainder-carrier.ts';
 import { type Cut, RemovalBatches } from './removal-batches.ts';
 import {
   confirmLogStart,
@@ -29,6 +32,7 @@ import {
   type LogExtent,
   type LogStartDecision,
   retentionLimitsOf,
+  type SegmentStart,
 } from './retention-decision.ts';
 import { TopicPurger } from './topic-purger.ts';
 
@@ -61,6 +65,8 @@ export class Retention implements LeaderTask {
   #isExpiring = false;
   /** Wall time minus monotonic time at the start of this leadership. */
   #wallAheadMs = 0;
+  /** Monotonic. Before it, no remainder is searched for. */
+  #searchFromMs = 0;
 
   constructor(context: GroupContext, options: RetentionOptions) {
     this.#context = context;
@@ -149,6 +155,7 @@ export class Retention implements LeaderTask {
       nowMs,
       unpulledOffsets,
       step: pace.step,
+      findRemainder: (starts: readonly SegmentStart[]) => this.#findRemainder(starts, pace),
     };
     const decision = await decideLogStart(options);
     // Later rounds rewrite the remaining held messages; only then does the log start move.
@@ -160,6 +167,7 @@ export class Retention implements LeaderTask {
       // Once an operator has raised a limit, nothing more may be deleted under the old one.
       limitsNow().ageMsMax === limits.ageMsMax &&
       limitsNow().sizeBytesMax === limits.sizeBytesMax;
+    if (!(await carryRemainder(this.#context, { term, decision, pace, isAllowed }))) return;
     const remover = decision.reason === 'size' ? new SizeRemover(this.#context, changes) : proposer;
     const purger = new TopicPurger({ ...this.#context, proposer: remover });
     for await (const cuts of this.#cutsBefore(decision.start.physicalOffset, pace)) {
@@ -167,6 +175,18 @@ export class Retention implements LeaderTask {
       await pace.rest();
     }
     if (await isAllowed()) await this.#advance(remover, term, decision, nowMs);
+  }
+
+  /** A backlog that is too large stays so for long, and to find that out may take many reads. */
+  async #findRemainder(starts: readonly SegmentStart[], { step }: Pace) {
+    const { clock, replica } = this.#context;
+    const beganMs = clock.monotonicMs();
+    if (beganMs < this.#searchFromMs) return null;
+    const remainder = await findRemainder({ replica, step }, starts);
+    const endMs = clock.monotonicMs();
+    if (remainder === null)
+      this.#searchFromMs = endMs + RETENTION.searchPauseFactor * (endMs - beganMs);
+    return remainder;
   }
 
   /**

@@ -4,8 +4,7 @@
  */
 
 import { assert } from '../../../../base/assert.ts';
-import { firstWhere } from '../../../../base/first-where.ts';
-import { PhysicalOffset, QueueOffset, type Term } from '../../../../base/units.ts';
+import { PhysicalOffset, type QueueOffset, type Term } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import { worded } from '../../../../protocol/failures/reasons.ts';
 import { ACCOUNT_LIMITS } from '../../../../protocol/requests/account.ts';
@@ -40,12 +39,12 @@ import { periodMsOf } from '../once/period.ts';
 import type { Pace } from './pace.ts';
 import { type Cut, RemovalBatches } from './removal-batches.ts';
 
-/** The messages of a queue in [min, end). */
+/** The messages of a queue before `end`. */
 interface QueuePrefix {
   readonly topic: string;
   readonly queueId: number;
-  readonly min: QueueOffset;
   readonly end: QueueOffset;
+  readonly messageCount: number;
   /** Physical offsets of the first and the last message; null if there is none. */
   readonly span: { readonly first: number; readonly last: number } | null;
   /** Physical offset of the message at the end; infinite if there is none. */
@@ -120,7 +119,7 @@ export class TopicPurger {
     const prefixes = [...prefixesOf(state, topic, storedBeforeMs ?? Number.POSITIVE_INFINITY)];
     const { holds } = state;
     const counts = {
-      messageCount: prefixes.reduce((sum, { min, end }) => sum + end - min, 0),
+      messageCount: prefixes.reduce((sum, { messageCount }) => sum + messageCount, 0),
       delayedCount: holds.count(topic, HOLD_KIND.delivery),
       openTransactionCount:
         holds.count(topic, HOLD_KIND.transaction) + holds.count(topic, HOLD_KIND.parked),
@@ -273,13 +272,17 @@ function* prefixesOf(
 ): Generator<QueuePrefix> {
   for (const topic of [parent, liteHomeOf(parent)]) {
     for (const queueId of queueIdsOf(state, topic)) {
-      const { min, next } = state.queueRange(topic, queueId);
-      const unitAt = (at: number) => state.queueUnit(topic, queueId, QueueOffset(at));
-      const offsetAt = (at: number) => unitAt(at)?.physicalOffset ?? Number.POSITIVE_INFINITY;
-      const isKept = (at: number) => (unitAt(at)?.storeTimestampMs ?? 0) >= storedBeforeMs;
-      const end = QueueOffset(firstWhere(min, next, isKept));
-      const span = end > min ? { first: offsetAt(min), last: offsetAt(end - 1) } : null;
-      yield { topic, queueId, min, end, span, keptOffset: offsetAt(end) };
+      const offsetFrom = (at: number) =>
+        state.queueUnitFrom(topic, queueId, at)?.physicalOffset ?? Number.POSITIVE_INFINITY;
+      const end = state.firstMessage(
+        topic,
+        queueId,
+        (unit) => unit.storeTimestampMs >= storedBeforeMs,
+      );
+      const last = state.queueUnitBefore(topic, queueId, end)?.physicalOffset;
+      const span = last === undefined ? null : { first: offsetFrom(0), last };
+      const messageCount = state.messageCount(topic, queueId, 0, end);
+      yield { topic, queueId, end, messageCount, span, keptOffset: offsetFrom(end) };
     }
   }
 }
@@ -308,10 +311,8 @@ function cutsOf(state: DerivedState, { topic: parent, beforeOffset }: Cut): read
 
 function messageCountOf(state: DerivedState, { topic, beforeOffset }: Cut): number {
   return queueIdsOf(state, topic).reduce((sum, queueId) => {
-    const { min, next } = state.queueRange(topic, queueId);
-    const isKept = (at: number) =>
-      (state.queueUnit(topic, queueId, QueueOffset(at))?.physicalOffset ?? 0) >= beforeOffset;
-    return sum + firstWhere(min, next, isKept) - min;
+    const end = state.firstMessage(topic, queueId, (unit) => unit.physicalOffset >= beforeOffset);
+    return sum + state.messageCount(topic, queueId, 0, end);
   }, 0);
 }
 
@@ -335,9 +336,13 @@ async function lossesOf(
         queueId,
       );
       const inFlightCount = inFlight.filter(({ queueOffset }) => queueOffset < end).length;
-      const openCount = Math.max(0, end - nextOffset) + inFlightCount + waitingCount;
+      const openCount =
+        state.messageCount(topic, queueId, nextOffset, end) + inFlightCount + waitingCount;
       loss.inFlightCount += inFlightCount;
-      loss.unconsumedCount += Math.min(openCount, Math.max(0, end - consumerOffset));
+      loss.unconsumedCount += Math.min(
+        openCount,
+        state.messageCount(topic, queueId, consumerOffset, end),
+      );
     }
     if (loss.unconsumedCount > 0) losses.push(loss);
   });

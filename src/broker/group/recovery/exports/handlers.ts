@@ -62,7 +62,7 @@ async function readQueue({ replica, state }: GroupContext, request: QueueReadReq
     throw topicNotFound(topic);
   const range = state.queueRange(topic, queueId);
   const units: QueueUnit[] = [];
-  let next = Math.max(from, Math.min(range.min, to));
+  let next = Math.max(from, Math.min(state.messageFrom(topic, queueId, from), to));
   const end = Math.min(to, range.next, next + EXPORT_LIMITS.readCountMax);
   for (let sizeBytes = 0; next < end; next++) {
     const unit = state.queueUnit(topic, queueId, QueueOffset(next));
@@ -71,7 +71,7 @@ async function readQueue({ replica, state }: GroupContext, request: QueueReadReq
     if (units.length > 0 && sizeBytes > EXPORT_LIMITS.readSizeBytesMax) break;
     units.push(unit);
   }
-  const records = await readRecordsUnlessGone(replica.log, units);
+  const records = await readRecordsUnlessGone(replica, units);
   return { records: concatBytes(records.filter((record) => record !== null)), next };
 }
 

@@ -123,7 +123,7 @@ async function walk(
       budget.sizeBytes -= unit.sizeBytes;
     }
     if (units.length === 0) break;
-    for (const message of await readMessages(replica.log, units)) {
+    for (const message of await readMessages(replica, units)) {
       const place = message && sourcePlaceOf(message);
       const source = (place && byKey.get(keyOf(place))) ?? null;
       const isConsumed =

@@ -87,7 +87,7 @@ async function passUnfinished(
     for (
       let sizeBytes = 0;
       at < next && sizeBytes < HOLDS.batchSizeBytesMax && units.length < HOLDS.batchCountMax;
-      at++
+      at = state.messageFrom(topic, queueId, at + 1)
     ) {
       const queueOffset = QueueOffset(at);
       const unit = state.queueUnit(topic, queueId, queueOffset);
@@ -101,7 +101,7 @@ async function passUnfinished(
       units.push(unit);
       sizeBytes += unit.sizeBytes;
     }
-    const messages = (await readMessages(replica.log, units)).filter((each) => each !== null);
+    const messages = (await readMessages(replica, units)).filter((each) => each !== null);
     await Promise.all(
       messages.map((message) => {
         const job = { messages: [encodeMessageRecord(message)], commands: [], sizeBytes: 0 };

@@ -1,6 +1,5 @@
 /** What a broker group tells the catalogue's leader about its topics. Nothing here writes. */
 
-import { QueueOffset } from '../../../../base/units.ts';
 import type { Holding, Holdings, TopicLoad } from '../../../../protocol/requests/moves.ts';
 import { isFixed, type QueueLayout } from '../../../../protocol/topic-layout.ts';
 import type {
@@ -149,11 +148,10 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
     rangesOf(state, config),
   ];
   const queues = layout?.queues ?? [];
-  const storedCount = sum(ranges.map(({ min, next }) => next - min));
-  const lastStoredMs = ranges.flatMap(({ min, next }, queueId) => {
-    const unit = min < next ? state.queueUnit(topic, queueId, QueueOffset(next - 1)) : null;
-    return unit?.storeTimestampMs ?? [];
-  });
+  const storedCount = sum(ranges.map((_, queueId) => state.messageCount(topic, queueId)));
+  const lastStoredMs = ranges.flatMap(
+    ({ next }, queueId) => state.queueUnitBefore(topic, queueId, next)?.storeTimestampMs ?? [],
+  );
   const keptMs = Math.max(...lastStoredMs) + config.minRetentionMs - time.nowMs();
   const unexportedCount = unexportedCountOf(state, topic);
   const newFromMs = time.nowMs() - DEDUP_WINDOW_MS;

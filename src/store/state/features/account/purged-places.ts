@@ -1,5 +1,4 @@
 /** Records exactly which messages a purge takes from a consumer group, and how many of them were put back since. */
-import { firstWhere } from '../../../../base/first-where.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
@@ -28,8 +27,9 @@ export function boundsOf(
   { topicNumber, queueId }: QueueName,
   { from, end }: Pick<LocalRange, 'from' | 'end'>,
 ): Bounds {
-  const first = queues.unit(topicNumber, queueId, QueueOffset(from));
-  const last = queues.unit(topicNumber, queueId, QueueOffset(end - 1));
+  const first = queues.unit(topicNumber, queueId, queues.messageFrom(topicNumber, queueId, from));
+  const lastAt = queues.messageBefore(topicNumber, queueId, end);
+  const last = lastAt === null ? null : queues.unit(topicNumber, queueId, lastAt);
   return {
     firstOffset: first?.physicalOffset ?? 0,
     lastOffset: last?.physicalOffset ?? 0,
@@ -47,10 +47,8 @@ export function boundsOfCut(
   const bounds = new Map<number, Bounds>();
   const endId = Math.min(ids?.to ?? config.queueCount, config.queueCount);
   for (let queueId = ids?.from ?? 0; queueId < endId; queueId++) {
-    const { min: from, next } = queues.range(topicNumber, queueId);
-    const isKept = (at: number) =>
-      (queues.unit(topicNumber, queueId, QueueOffset(at))?.physicalOffset ?? 0) >= beforeOffset;
-    const end = firstWhere(from, next, isKept);
+    const { min: from } = queues.range(topicNumber, queueId);
+    const end = queues.firstFrom(topicNumber, queueId, beforeOffset);
     if (end > from) bounds.set(queueId, boundsOf(tables, { topicNumber, queueId }, { from, end }));
   }
   return bounds;

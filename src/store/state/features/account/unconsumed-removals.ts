@@ -7,11 +7,15 @@ import type { ProgressKey } from '../../tables/consumers/progress-key.ts';
 import type { LocalRange, Moved } from '../../tables/consumers/progress-state.ts';
 import { subscribedTopics } from '../../tables/consumers/subscriber-table.ts';
 import type { AdvancedQueue, QueueIds } from '../../tables/messages/consume-queues.ts';
+import type { QueueName } from '../../tables/messages/message-order.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
 import { replays } from '../dead-letters/replay-table.ts';
 import type { CommandPlace } from '../define-command.ts';
+import type { Needs } from '../keeping/needs.ts';
+import { deadOriginals } from '../keeping/tables.ts';
 import { type Bounds, boundsOf, boundsOfCut, hasPlaces, unfinishedRuns } from './purged-places.ts';
+import { QueueCut } from './queue-cut.ts';
 
 export interface Occasion extends Reason, Pick<CommandPlace, 'shownQueue'> {
   /** By queue id: where the messages were that have left their queue already. */
@@ -58,15 +62,111 @@ export function occasionOf(
   return { cause, actor, atMs, shownQueue: once };
 }
 
-/** Removes the topic's messages before the offset from its queues. */
+/** Removes the topic's messages before the offset from its queues. For the retention of the log, a carried one lies at its copy. */
 export function removeOldest(
   tables: Tables,
   topic: Topic,
   cut: { readonly beforeOffset: PhysicalOffset; readonly ids?: QueueIds },
   occasion: Occasion,
 ): Removed {
+  const { from = 0, to = Number.POSITIVE_INFINITY } = cut.ids ?? {};
+  const queueIds = tables.queues.carried
+    .queueIdsOf(topic.number)
+    .filter((id) => id >= from && id < to);
+  const by =
+    occasion.cause === 'age' || occasion.cause === 'size' ? 'copyOffset' : 'physicalOffset';
+  const removals = queueIds.map((queueId) => {
+    const own = new QueueCut(tables.queues, topic.number, queueId, cut.beforeOffset, by);
+    return removeCut(tables, topic, own, occasion, null);
+  });
+  return removals.reduce(
+    (sum, each) => ({
+      messageCount: sum.messageCount + each.messageCount,
+      deliveryCount: sum.deliveryCount + each.deliveryCount,
+    }),
+    removeFromDense(tables, topic, cut, occasion),
+  );
+}
+
+/**
+ * Counts before it removes, because afterwards the gaps of the queue are unknown.
+ * @param needs null: nothing is kept. Otherwise what leaves is of no use to the topic's readers. Any other group also
+ * loses its deliveries of the messages that stay
+ */
+export function removeCut(
+  tables: Tables,
+  topic: Topic,
+  cut: QueueCut,
+  occasion: Occasion,
+  needs: Needs | null,
+): Removed {
+  const { consumerOffsets, floors, groupAccounts, queues, topicAccounts } = tables;
+  const [{ number: topicNumber }, { queueId, min, end }] = [topic, cut];
+  const messageCount = cut.countFrom(min);
+  let deliveryCount = 0;
+  const isCounted = messageCount === 0 || floors.finishedBefore(topicNumber, queueId) >= end;
+  const groups = isCounted ? [] : groupAccounts.groupsOf(topicNumber);
+  for (const group of groups) {
+    const key = { topicNumber, group, queueId };
+    const { nextOffset } = consumerOffsets.position(key, min);
+    const range = consumerOffsets.unfinished(key, min, end);
+    const openCount = range.count - queues.count(topicNumber, queueId, nextOffset, end);
+    const isReader = needs?.isReader(group, topic) === true;
+    const count = cut.countFrom(nextOffset) + (isReader ? 0 : openCount);
+    const account = count === 0 ? null : groupAccounts.turn(key);
+    if (account === null) continue;
+    if (isReader) {
+      account.filteredOut += count;
+      continue;
+    }
+    countMoved(tables, key, account, { passed: { ...range, count }, rewoundCount: 0 }, occasion);
+    deliveryCount += consumerOffsets.dropBefore(key, end);
+  }
+  if (!isCounted && groups.length === 0 && needs === null) {
+    for (const group of unread(tables, topic)) {
+      const key = { topicNumber, group, queueId };
+      const range = unfinished(tables, key, min, end);
+      record(tables, key, { ...range, count: Math.min(range.count, messageCount) }, occasion);
+    }
+  }
+  topicAccounts.add(topicNumber, topicTermOf(occasion), messageCount);
+  cut.remove();
+  floors.follow(topicNumber, queueId, queues.range(topicNumber, queueId).min);
+  forgetGaps(tables, { topicNumber, queueId }, end);
+  return { messageCount, deliveryCount };
+}
+
+/** Rows before the first offset are removed gradually. Those in a gap would stay, and be counted. */
+function forgetGaps(tables: Tables, queue: QueueName, end: QueueOffset): void {
+  const { topicNumber, queueId } = queue;
+  const { min } = tables.queues.range(topicNumber, queueId);
+  function inGaps<Row extends { readonly queueOffset: number }>(rows: Iterable<Row>) {
+    const found: Row[] = [];
+    for (const row of rows) {
+      if (row.queueOffset >= end) break;
+      if (tables.queues.messageFrom(topicNumber, queueId, row.queueOffset) > row.queueOffset)
+        found.push(row);
+    }
+    return found;
+  }
+  const [marks, originals] = [tables.of(replays), tables.of(deadOriginals)];
+  const from = { ...queue, queueOffset: min, letterTopicNumber: 0 };
+  for (const row of inGaps(marks.rows(queue, from))) marks.delete(row);
+  for (const row of inGaps(originals.rows(queue, from))) originals.delete(row);
+}
+
+function topicTermOf({ cause }: Reason): 'expired' | 'purged' {
+  return TERM_BY_CAUSE[cause] === 'expired' ? 'expired' : 'purged';
+}
+
+function removeFromDense(
+  tables: Tables,
+  topic: Topic,
+  cut: { readonly beforeOffset: PhysicalOffset; readonly ids?: QueueIds },
+  occasion: Occasion,
+): Removed {
   const bounds = hasPlaces(tables, occasion) ? boundsOfCut(tables, topic, cut) : null;
-  const queues = tables.queues.advanceMin(topic.number, cut.beforeOffset, cut.ids);
+  const queues = tables.queues.dense.advanceMin(topic.number, cut.beforeOffset, cut.ids);
   if (queues.length === 0) return { messageCount: 0, deliveryCount: 0 };
   const messageCount = queues.reduce((sum, queue) => sum + queue.messageCount, 0);
   const { floors } = tables;
@@ -74,8 +174,7 @@ export function removeOldest(
     ({ queueId, min }) => floors.finishedBefore(topic.number, queueId) < min,
   );
   if (tables.topicAccounts.turn(topic.number, messageCount) !== null) {
-    const isExpiry = TERM_BY_CAUSE[occasion.cause] === 'expired';
-    tables.topicAccounts.add(topic.number, isExpiry ? 'expired' : 'purged', messageCount);
+    tables.topicAccounts.add(topic.number, topicTermOf(occasion), messageCount);
     // The order of the queues depends on when this replica started, and losses are numbered.
     const sorted = uncounted.toSorted((a, b) => a.queueId - b.queueId);
     if (sorted.length > 0) countRemoved(tables, topic, sorted, { ...occasion, bounds });
@@ -213,7 +312,7 @@ function recordBacklog(
 function unfinished(tables: Tables, key: ProgressKey, min: QueueOffset, end: QueueOffset) {
   if (key.group !== NOBODY) return tables.consumerOffsets.unfinished(key, min, end);
   const queue = { topicNumber: key.topicNumber, queueId: key.queueId };
-  let count = end - min;
+  let count = tables.queues.count(key.topicNumber, key.queueId, min, end);
   for (const { queueOffset } of tables.of(replays).rows(queue, { ...queue, queueOffset: min })) {
     if (queueOffset >= end) break;
     count--;

@@ -1,5 +1,5 @@
 import { LruCache } from '../../../../base/lru-cache.ts';
-import { advance, QueueOffset } from '../../../../base/units.ts';
+import type { QueueOffset } from '../../../../base/units.ts';
 import { PROGRESS_CACHE_MAX } from '../../limits.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { replays } from './replay-table.ts';
@@ -13,10 +13,10 @@ export function firstUnreplayed(tables: Tables, topicNumber: number, queueId: nu
   known.set(tables, cache);
   const [key, queue] = [`${topicNumber} ${queueId}`, { topicNumber, queueId }];
   const { min } = tables.queues.range(topicNumber, queueId);
-  let at = QueueOffset(Math.max(min, cache.get(key) ?? 0));
+  let at = tables.queues.messageFrom(topicNumber, queueId, cache.get(key) ?? 0);
   for (const { queueOffset } of tables.of(replays).rows(queue, { ...queue, queueOffset: at })) {
     if (queueOffset !== at) break;
-    at = advance(at, 1);
+    at = tables.queues.messageFrom(topicNumber, queueId, at + 1);
   }
   if (at > min) cache.set(key, at);
   return at;

@@ -9,7 +9,6 @@
  * A topic for which an operator has chosen it keeps all that. From feature level 7 on, so does every other topic, unless
  * the operator has refused it; but such a topic waits for no first group, and its own limits of age apply.
  */
-import { firstWhere } from '../../../../base/first-where.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { LossCause } from '../../../../protocol/requests/account.ts';
@@ -24,6 +23,7 @@ import type { QueueIds } from '../../tables/messages/consume-queues.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
 import { firstUnreplayed } from '../dead-letters/first-unreplayed.ts';
+import { replays } from '../dead-letters/replay-table.ts';
 import { deadOriginals, keepingTopics, letsExpire } from './tables.ts';
 
 /** A consumer group; null stands for the first reader of a topic that has none. */
@@ -32,19 +32,23 @@ export type Reader = string | null;
 const NOTHING = Number.POSITIVE_INFINITY;
 const EVERY_QUEUE: QueueIds = { from: 0, to: Number.POSITIVE_INFINITY };
 
-/** Remembers which groups write to which dead-letter topic, so make a new one for each pass. */
+/** Remembers who writes and reads dead letters, so make a new one for each pass. */
 export class Needs {
   readonly #tables: Tables;
   /** If false, no topic keeps anything. */
   readonly keepsAny: boolean;
   readonly #isAnyChosen: boolean;
   readonly #keepsByDefault: boolean;
+  readonly #cause: LossCause;
   #writers: Map<string, string[]> | null = null;
+  /** By the number of a dead-letter topic. */
+  readonly #firstUnread = new Map<number, number>();
 
   /** @param cause why messages are to be removed */
   constructor(tables: Tables, cause: LossCause = 'age') {
     const [row] = tables.of(keepingTopics).rows({}, { topicNumber: 1 });
     this.#tables = tables;
+    this.#cause = cause;
     this.#isAnyChosen = row !== undefined;
     this.#keepsByDefault = tables.admin.featureLevel >= LEVEL_OF.keepOwed && cause !== 'topicAge';
     this.keepsAny = this.#isAnyChosen || this.#keepsByDefault;
@@ -93,37 +97,58 @@ export class Needs {
   /** The first message of the queue that the reader has not finished; the queue's end if there is none. */
   firstOf(group: Reader, topicNumber: number, queueId: number): QueueOffset {
     const { consumerOffsets, queues, topics } = this.#tables;
-    const { min, next } = queues.range(topicNumber, queueId);
-    if (group !== null)
-      return consumerOffsets.progress({ group, topicNumber, queueId }, min).consumerOffset;
+    const { min } = queues.range(topicNumber, queueId);
+    if (group !== null) {
+      const { consumerOffset } = consumerOffsets.progress({ group, topicNumber, queueId }, min);
+      return queues.messageFrom(topicNumber, queueId, consumerOffset);
+    }
     const from = firstUnreplayed(this.#tables, topicNumber, queueId);
     const name = topics.byNumber(topicNumber)?.config.topic ?? '';
     const { abandonedBefore = 0 } = this.#rowOf(topicOfLiteHome(name) ?? name) ?? {};
-    const isLater = (at: number) =>
-      (queues.unit(topicNumber, queueId, QueueOffset(at))?.physicalOffset ?? 0) >= abandonedBefore;
-    return abandonedBefore === 0 ? from : QueueOffset(firstWhere(from, next, isLater));
+    if (abandonedBefore === 0) return from;
+    return QueueOffset(Math.max(from, queues.firstFrom(topicNumber, queueId, abandonedBefore)));
+  }
+
+  /** Whether the dead letter at the offset is kept, and has not been replayed. */
+  isUnread(topicNumber: number, queueOffset: number): boolean {
+    const letter = { topicNumber, queueId: 0, queueOffset };
+    return (
+      queueOffset >= this.#firstUnreadLetter(topicNumber) &&
+      this.#tables.queues.unit(topicNumber, 0, QueueOffset(queueOffset)) !== null &&
+      this.#tables.of(replays).get(letter) === null
+    );
   }
 
   /**
    * Physical offsets of the messages that the topic keeps. The lowest is among them if it lies before `beforeOffset`. Yields after each
-   * lookup, even if only infinity, so that the caller can pause.
+   * lookup, even if only infinity, so that the caller can pause. Of a queue with carried messages, all count as kept.
    */
   *keptOffsetsIn(topic: Topic, beforeOffset: number, ids = EVERY_QUEUE): Generator<number> {
     const { queues } = this.#tables;
     if (!this.keepsAny) return;
     let readers: readonly Reader[] | null = null;
     let isKeeping = false;
+    let hasOriginals: boolean | null = null;
     for (let queueId = ids.from; queueId < Math.min(ids.to, topic.config.queueCount); queueId++) {
-      if (!queues.hasBefore(topic.number, queueId, beforeOffset)) continue;
+      const carried = queues.carried.of(topic.number, queueId);
+      if (carried === null && !queues.dense.hasBefore(topic.number, queueId, beforeOffset))
+        continue;
       isKeeping ||= this.keeps(topic.config.topic);
       if (!isKeeping) return;
+      if (carried !== null && this.#cause !== 'topicAge') {
+        const { min } = queues.dense.range(topic.number, queueId);
+        const first = queues.unit(topic.number, queueId, min)?.physicalOffset ?? NOTHING;
+        yield carried.units.reduce((lowest, unit) => Math.min(lowest, unit.copyOffset), first);
+        continue;
+      }
       const isFinished = this.#isFinishedByAll(topic, queueId, beforeOffset);
       if (!isFinished) readers ??= this.readersOf(topic);
       for (const reader of isFinished ? [] : (readers ?? [])) {
         const first = this.firstOf(reader, topic.number, queueId);
         yield queues.unit(topic.number, queueId, first)?.physicalOffset ?? NOTHING;
       }
-      yield this.#firstOriginal(topic.number, queueId, beforeOffset);
+      hasOriginals ??= this.#hasOriginals(topic.number);
+      yield hasOriginals ? this.#firstOriginal(topic.number, queueId, beforeOffset) : NOTHING;
     }
   }
 
@@ -140,12 +165,17 @@ export class Needs {
    */
   #isFinishedByAll({ number }: Topic, queueId: number, beforeOffset: number): boolean {
     const { floors, groupAccounts, groups, queues } = this.#tables;
-    const floor = QueueOffset(floors.finishedBefore(number, queueId));
+    const floor = queues.messageFrom(number, queueId, floors.finishedBefore(number, queueId));
     if (floor <= queues.range(number, queueId).min) return false;
     if ((queues.unit(number, queueId, floor)?.physicalOffset ?? NOTHING) < beforeOffset)
       return false;
     for (const group of groupAccounts.namesOf(number)) if (groups.get(group) !== null) return true;
     return false;
+  }
+
+  #hasOriginals(topicNumber: number): boolean {
+    const [row] = this.#tables.of(deadOriginals).rows({ topicNumber });
+    return row !== undefined;
   }
 
   /** Letters after the first unread one of their topic count as unread. */
@@ -154,23 +184,24 @@ export class Needs {
     const queue = { topicNumber, queueId };
     const { min } = queues.range(topicNumber, queueId);
     const from = { ...queue, queueOffset: min, letterTopicNumber: 0 };
-    const firstUnread = new Map<number, number>();
     for (const row of this.#tables.of(deadOriginals).rows(queue, from)) {
       const unit = queues.unit(topicNumber, queueId, QueueOffset(row.queueOffset));
       if (unit === null || unit.physicalOffset >= beforeOffset) break;
       const { letterOffset, letterTopicNumber: number } = row;
-      const first = firstUnread.get(number) ?? this.#firstUnreadLetter(number);
-      if (letterOffset >= first) return unit.physicalOffset;
-      firstUnread.set(number, first);
+      if (letterOffset >= this.#firstUnreadLetter(number)) return unit.physicalOffset;
     }
     return NOTHING;
   }
 
   #firstUnreadLetter(topicNumber: number): number {
+    const known = this.#firstUnread.get(topicNumber);
+    if (known !== undefined) return known;
     const topic = this.#tables.topics.byNumber(topicNumber);
-    if (topic === null || !this.keeps(topic.config.topic)) return NOTHING;
-    const firsts = this.readersOf(topic).map((reader) => this.firstOf(reader, topicNumber, 0));
-    return firsts.reduce<number>((lowest, first) => Math.min(lowest, first), NOTHING);
+    const readers = topic !== null && this.keeps(topic.config.topic) ? this.readersOf(topic) : [];
+    const firsts = readers.map((reader) => this.firstOf(reader, topicNumber, 0));
+    const first = firsts.reduce<number>((lowest, each) => Math.min(lowest, each), NOTHING);
+    this.#firstUnread.set(topicNumber, first);
+    return first;
   }
 
   #keepsOwed(topic: string): boolean {

@@ -4,7 +4,6 @@
  */
 
 import { assert } from '../../../../base/assert.ts';
-import { firstWhere } from '../../../../base/first-where.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { LOSS_CAUSES } from '../../../../protocol/requests/account.ts';
@@ -104,12 +103,13 @@ class Raise {
   inQueue(queueId: number, beforeOffset: number): boolean {
     const { floors, queues } = this.#tables;
     const { number: topicNumber } = this.#topic;
-    const { min, next } = queues.range(topicNumber, queueId);
-    const isKept = (at: number) =>
-      (queues.unit(topicNumber, queueId, QueueOffset(at))?.physicalOffset ?? 0) >= beforeOffset;
-    const end = firstWhere(min, next, isKept);
+    const { min } = queues.range(topicNumber, queueId);
+    const end = queues.firstFrom(topicNumber, queueId, beforeOffset);
     const earlier = floors.get(topicNumber, queueId);
     this.workLeft -= WORK.queue;
+    const isCarried = queues.carried.of(topicNumber, queueId) !== null;
+    // The retention of the log takes no prefix of such a queue.
+    if (isCarried && ['age', 'size'].includes(this.#occasion.cause)) return true;
     // A row has room for two floors. After an abandoned removal of more, the purge counts this queue by itself.
     if (end === min || end < (earlier?.end ?? 0)) return true;
     if (earlier !== null && earlier.floor < earlier.end && !this.#visitGroups(earlier, min))

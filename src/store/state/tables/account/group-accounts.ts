@@ -256,6 +256,7 @@ export class GroupAccountTable {
       const first = QueueOffset(min - (gone.get(queueId) ?? 0));
       const position = offsets.position({ topicNumber, group, queueId }, first);
       sums.notWaiting += Math.max(0, position.nextOffset - position.waitingCount);
+      sums.notWaiting += queues.gapCount(topicNumber, queueId, position.nextOffset, next);
       sums.inFlight += position.inFlightCount;
     }
     return sums;

@@ -2,7 +2,7 @@
 import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
 import { HOLD_KIND, type HoldTable } from '../holds/hold-table.ts';
-import type { ConsumeQueues } from '../messages/consume-queues.ts';
+import type { Queues } from '../messages/queues.ts';
 import { RowTable } from '../row-table.ts';
 import type { TopicTable } from '../topics/topic-table.ts';
 import type { Calendar } from './calendar.ts';
@@ -11,7 +11,7 @@ import { PRESENT_SLOT, slotOf, type TopicAccountRow, topicAccounts } from './for
 export interface TopicSources {
   readonly calendar: Calendar;
   readonly topics: Pick<TopicTable, 'byNumber'>;
-  readonly queues: Pick<ConsumeQueues, 'range'>;
+  readonly queues: Pick<Queues, 'range' | 'count' | 'gapCount'>;
   readonly holds: Pick<HoldTable, 'count'>;
 }
 
@@ -89,7 +89,7 @@ export class TopicAccountTable {
     for (let queueId = 0; queueId < queueCount; queueId++) {
       const { min, next } = queues.range(topicNumber, queueId);
       stored += next;
-      retained += next - min;
+      retained += queues.count(topicNumber, queueId, min, next);
     }
     const { delivery, outbound, parked, transaction } = HOLD_KIND;
     return {

@@ -128,7 +128,7 @@ export class ConsumerOffsetTable {
   /** The messages from `queueMin` to `end` that the group has not finished. */
   unfinished(key: ProgressKey, queueMin: QueueOffset, end: QueueOffset): LocalRange {
     const { nextOffset, inFlightCount, waitingCount } = this.position(key, queueMin);
-    const newCount = Math.max(0, end - nextOffset);
+    const newCount = this.#messages.count(key, nextOffset, end);
     if (inFlightCount + waitingCount === 0) return { from: nextOffset, end, count: newCount };
     const state = this.#stateOf(key);
     const count = newCount + openCountBefore(this.#messages, state, end);
@@ -206,6 +206,7 @@ export class ConsumerOffsetTable {
       const isNew =
         earlier === null &&
         queueOffset < queueNext &&
+        this.#messages.gapCount(key, queueOffset, queueOffset + 1) === 0 &&
         (queueOffset >= firstNew || this.#isWaiting(key, state, queueOffset));
       const isRedelivery =
         earlier !== null && attempt === (isSameAttempt ? earlier.attempt : nextAttemptOf(earlier));
@@ -219,15 +220,17 @@ export class ConsumerOffsetTable {
     }
     if (run !== null) this.#inFlight.add(state, run);
     this.#setNextOffset(key, state, nextOffset);
+    // The decision may be older than a gap that it passes.
+    const gapCount = this.#messages.gapCount(key, firstNew, nextOffset);
     for (const each of waiting) {
-      const isGone = each.firstOffset < min;
+      const isGone = each.firstOffset < min || (gapCount > 0 && each.messageCount > 0);
       this.#setWaiting(
         key,
         state,
         isGone ? waitingIn(this.#messages, key, each, [min, nextOffset]) : each,
       );
     }
-    return { accepted, passedCount: finishedCount(state, min) - finishedBefore };
+    return { accepted, passedCount: finishedCount(state, min) - finishedBefore - gapCount };
   }
 
   /**
@@ -315,8 +318,8 @@ export class ConsumerOffsetTable {
     if (!state.stored) this.#context.onBegin(key);
     const [from, before] = [firstUnfinished(state, min), nextIn(state, min)];
     const nextOffset = QueueOffset(Math.max(min, Math.min(offset, next)));
-    let passedCount = Math.max(0, nextOffset - before);
-    let rewoundCount = Math.max(0, before - nextOffset);
+    let passedCount = this.#messages.count(key, before, nextOffset);
+    let rewoundCount = this.#messages.count(key, nextOffset, before);
     for (const delivery of state.inFlight.between(
       isSkipping ? min : offset,
       Number.POSITIVE_INFINITY,

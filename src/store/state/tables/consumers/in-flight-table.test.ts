@@ -6,8 +6,10 @@ import { QueueOffset } from '../../../../base/units.ts';
 import { prefixEnd, TABLE } from '../../kv/key-codec.ts';
 import { Overlay } from '../../kv/overlay.ts';
 import { RowWriter } from '../../kv/row-codec.ts';
+import { CarriedMessages } from '../messages/carried-messages.ts';
 import { ConsumeQueues } from '../messages/consume-queues.ts';
 import { MessageOrder } from '../messages/message-order.ts';
+import { Queues } from '../messages/queues.ts';
 import { ConsumerOffsetTable } from './consumer-offset-table.ts';
 import { QueueFloors } from './queue-floors.ts';
 
@@ -26,7 +28,8 @@ type Step = typeof aStep extends fc.Arbitrary<infer T> ? T : never;
 
 function queueAt(featureLevel: number) {
   const [overlay, rows] = [new Overlay(new MemoryKvStore()), new RowWriter()];
-  const order = new MessageOrder(overlay, new ConsumeQueues(overlay, rows));
+  const carried = new CarriedMessages(overlay, rows, () => true);
+  const order = new MessageOrder(overlay, new Queues(new ConsumeQueues(overlay, rows), carried));
   const open = () =>
     new ConsumerOffsetTable(overlay, rows, order, {
       floors: new QueueFloors(overlay, rows),

@@ -212,6 +212,12 @@ export class ConsumeQueues {
     return advanced;
   }
 
+  /** Like `advanceMin`, for one queue. */
+  advanceQueue(topicNumber: number, queueId: number, logStart: PhysicalOffset): void {
+    const queue = this.#topics.get(topicNumber)?.get(queueId);
+    if (queue !== undefined) this.#advance(queue, logStart);
+  }
+
   /** Removes the chunk of a dead message, if the message is the last one in it. */
   removeChunkEndingWith(unit: QueueName & { readonly queueOffset: QueueOffset }): void {
     if (unit.queueOffset % UNITS_PER_CHUNK !== UNITS_PER_CHUNK - 1) return;

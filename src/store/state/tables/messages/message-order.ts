@@ -6,7 +6,7 @@ import { ByteBuilder } from '../../../../base/byte-builder.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import { indexedKey, prefixEnd, readU64Key, TABLE } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
-import type { ConsumeQueues } from './consume-queues.ts';
+import type { Queues } from './queues.ts';
 
 /** No word of KEYS begins with this byte, because the byte ends a property. */
 export const ORDER_MARK_BYTE = 2;
@@ -35,10 +35,10 @@ export function writeOrderKey(target: ByteBuilder, message: OrderedMessage): Byt
 
 export class MessageOrder {
   readonly #overlay: Overlay;
-  readonly #queues: ConsumeQueues;
+  readonly #queues: Queues;
   readonly #key = new ByteBuilder();
 
-  constructor(overlay: Overlay, queues: ConsumeQueues) {
+  constructor(overlay: Overlay, queues: Queues) {
     this.#overlay = overlay;
     this.#queues = queues;
   }
@@ -48,6 +48,15 @@ export class MessageOrder {
     return this.#queues.orderKey(topicNumber, queueId, at);
   }
 
+  /** The offsets in [from, to) that are no gap. */
+  count({ topicNumber, queueId }: QueueName, from: number, to: number): number {
+    return this.#queues.count(topicNumber, queueId, from, to);
+  }
+
+  gapCount({ topicNumber, queueId }: QueueName, from: number, to: number): number {
+    return this.#queues.gapCount(topicNumber, queueId, from, to);
+  }
+
   /** The offsets in a range of the messages with the order key. The range's end is exclusive. */
   *offsets(
     { topicNumber, queueId }: QueueName,
@@ -55,13 +64,19 @@ export class MessageOrder {
     from: QueueOffset,
     to: QueueOffset,
   ): Generator<QueueOffset> {
+    const carried = this.#queues.carried.of(topicNumber, queueId);
+    // The index may have dead rows before the first offset of the consume queue.
+    const indexedFrom =
+      carried === null ? from : this.#queues.dense.range(topicNumber, queueId).min;
+    if (carried !== null) yield* carried.inOrder(orderKey, from, Math.min(to, indexedFrom));
+    const queueOffset = QueueOffset(Math.max(from, indexedFrom));
     const start = this.#key.clear().binary(TABLE.key).u32(topicNumber);
-    const first = writeOrderKey(start, { queueId, queueOffset: from, orderKey }).toString();
+    const first = writeOrderKey(start, { queueId, queueOffset, orderKey }).toString();
     const offsetAt = first.length - OFFSET_SIZE_BYTES;
     for (const { key } of this.#overlay.range(first, prefixEnd(first.slice(0, offsetAt)))) {
-      const queueOffset = QueueOffset(readU64Key(key, offsetAt));
-      if (queueOffset >= to) return;
-      yield queueOffset;
+      const at = QueueOffset(readU64Key(key, offsetAt));
+      if (at >= to) return;
+      yield at;
     }
   }
 }
