@@ -185,7 +185,7 @@ suite('a follower that lags', () => {
 
   test('believes no stage of the history that it replays', async () => {
     const { add, ask, leader, pass, remove, replica } = await openScene();
-    await add('boss', true);
+    for (const user of ['spare', 'boss']) await add(user, true);
     const stage = leader.replica.applied.length;
     await remove('boss');
     // The users of both nodes are the same meanwhile.
@@ -209,7 +209,7 @@ suite('a follower that lags', () => {
 
   test('lets a deleted super user change nothing, even within the bound', async () => {
     const { add, ask, catchUp, remove } = await openScene();
-    await add('boss', true);
+    for (const user of ['spare', 'boss']) await add(user, true);
     catchUp();
     await remove('boss');
     match(await ask('boss', { kind: 'userChange', user: 'back', mayCreate: true }), TRY_AGAIN);
@@ -217,7 +217,7 @@ suite('a follower that lags', () => {
 
   test('lets a deleted super user resume nothing', async () => {
     const { add, principalOf, catchUp, gate, remove, settled } = await openScene();
-    await add('boss', true);
+    for (const user of ['spare', 'boss']) await add(user, true);
     catchUp();
     await remove('boss');
     const resume = { kind: 'resume', keepsMessages: false } as const;
@@ -301,7 +301,7 @@ suite('without a leader', () => {
   test('a member that was replaying the log believes no stage of it, even for a fail-over', async () => {
     const { add, ask, principalOf, catchUp, gate, leader, loseLeader, pass, remove, replica } =
       await openMember();
-    await add('boss', true);
+    for (const user of ['spare', 'boss']) await add(user, true);
     const stage = leader.replica.applied.length;
     await remove('boss');
     await pass(STALE_MS);

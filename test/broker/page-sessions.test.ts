@@ -113,6 +113,8 @@ for (const [change, want] of [
   test(`changing ${Object.keys(change)} of a user applies to open sessions`, async (t) => {
     const { broker, signIn, status } = await openPage(t);
     const session = await signIn();
+    const spare = { user: 'spare', secret: 'a spare horse', isSuper: true };
+    await broker.serve({ kind: 'userChange', mayCreate: true, ...spare }, 'user');
     await broker.serve({ kind: 'userChange', mayCreate: false, user: 'admin', ...change }, 'user');
     equal(await status('decide', session, DECISION), want);
   });

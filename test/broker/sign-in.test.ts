@@ -54,6 +54,8 @@ test('a token ends with its time or its user, and its name cannot be changed', a
   const change = { kind: 'userChange', mayCreate: false, user: 'admin' } as const;
   await broker.serve({ ...change, secret: 'another horse' }, 'user');
   equal(objectionTo(later), 'tokenInvalid');
+  const spare = { user: 'spare', mayCreate: true, secret: 'a spare horse', isSuper: true };
+  await broker.serve({ ...change, ...spare }, 'user');
   await broker.serve({ ...change, isEnabled: false }, 'user');
   await rejects(signIn(), /"admin" is disabled/);
 });

@@ -17,7 +17,7 @@ import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { parsePermission } from '../topic/topic-options.ts';
 import { durationMsOf, type Entry, NO_LIMITS, quotasOf, type Rule } from './model.ts';
-import { type Step, type StepIn, subjectOf } from './plan.ts';
+import { endsSuperUser, type Step, type StepIn, subjectOf } from './plan.ts';
 
 /** Concurrent steps share a sync of the log. */
 const PARALLEL_STEPS = 64;
@@ -90,15 +90,17 @@ export async function applySteps(
     await inBatches(
       invocation,
       'applied',
-      steps.filter(({ action }) => action !== 'delete'),
+      steps.filter((step) => step.action !== 'delete' && !endsSuperUser(step)),
       apply,
     );
     await inBatches(
       invocation,
       'deleted',
-      steps.filter(({ action }) => action === 'delete'),
+      steps.filter((step) => step.action === 'delete' && !endsSuperUser(step)),
       apply,
     );
+    // The successor of a super user must exist first, and the caller may need its rights until now.
+    await inBatches(invocation, 'applied', steps.filter(endsSuperUser), apply);
   } finally {
     if (doneCount < steps.length)
       note(`${doneCount} of ${steps.length} changes are done; apply the file again for the rest`);

@@ -59,14 +59,44 @@ export function planOf(
   const kept = compared.filter(({ action }) => action !== 'delete');
   const changed = kept.filter(({ action, changes }) => action === 'create' || changes.length > 0);
   const deleted = prune === true ? compared.filter(({ action }) => action === 'delete') : [];
+  const steps = [...changed, ...deleted];
   return {
-    steps: [...changed, ...deleted],
+    steps,
     unchangedCount: kept.length - changed.length,
     problems: [
       ...placementProblems(wanted, [...current.keys()]),
       ...changed.flatMap(retentionProblems),
+      ...superUserProblems(steps, current),
     ],
   };
+}
+
+function isAdministrator(user: Entry<'users'> | null): boolean {
+  return user?.super === true && user.enabled !== false;
+}
+
+/** Whether the step deletes, disables or demotes an enabled super user. */
+export function endsSuperUser(step: Step): boolean {
+  if (step.section !== 'users' || !isAdministrator(step.before)) return false;
+  return !isAdministrator(step.after && { ...step.before, ...step.after });
+}
+
+function superUserProblems(steps: readonly Step[], current: Current): readonly string[] {
+  const ended = steps.filter(endsSuperUser);
+  const isLeftIn = (brokerGroup: string): boolean => {
+    const isHere = (step: Step) => step.brokerGroup === brokerGroup;
+    const isEnded = (name: string) => ended.some((step) => isHere(step) && step.name === name);
+    const changed = steps.flatMap((step) =>
+      step.section === 'users' && isHere(step) && step.after
+        ? { ...step.before, ...step.after }
+        : [],
+    );
+    const users = [...(current.get(brokerGroup)?.users ?? []), ...changed];
+    return users.some((user) => isAdministrator(user) && !isEnded(user.name));
+  };
+  return ended.every(({ brokerGroup }) => isLeftIn(brokerGroup))
+    ? []
+    : ['the file would leave no enabled super user'];
 }
 
 function createsNoLimit({ before, after }: StepIn<'quotas'>): boolean {

@@ -14,6 +14,7 @@ export const accessZh: Readonly<Record<keyof typeof ACCESS, string>> = {
   noClusterKey:
     '节点没有用于加密用户密钥的集群密钥。请用 `openssl rand -hex 32` 生成一个，分发给每个节点，并设置 access-key-file。',
   tooManyUsers: '已有 {count} 个用户，达到上限。请删除一些。',
+  lastSuperUser: '{user} 是最后一个已启用的超级用户。请先添加或启用另一个。',
   ruleWithoutAction: '规则没有指定操作。可选：{actions}。',
   ruleSource: '“{source}”既不是地址也不是网段。请写成 10.0.0.7 或 10.0.0.0/8。',
   tooManySources: '规则有 {count} 个来源，上限为 {countMax} 个。请使用网段。',

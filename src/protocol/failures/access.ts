@@ -25,6 +25,10 @@ export const ACCESS = {
     'The nodes have no cluster key for encrypting secrets. Create one with `openssl rand -hex 32`, give it to each node, and set access-key-file.',
   ],
   tooManyUsers: ['forbidden', 'There are {count} users, which is the limit. Delete some.'],
+  lastSuperUser: [
+    'forbidden',
+    'User {user} is the last enabled super user. Add or enable another one first.',
+  ],
   ruleWithoutAction: ['badRequest', 'The rule has no action. Valid actions are {actions}.'],
   ruleSource: [
     'badRequest',

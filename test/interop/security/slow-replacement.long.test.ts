@@ -95,8 +95,8 @@ async function writeHistory(scene: AccessScene): Promise<number> {
   for (const topic of ['history', 'load', 'orders']) await scene.mqRaft('topic', 'create', topic);
   const index = await scene.cluster.converged();
   await scene.mqRaft('send', 'history', ...HISTORY);
-  for (const { user } of [GONE, BOSS]) await scene.mqRaft('user', 'delete', user);
   await scene.addUser(ADMIN, '--super');
+  for (const { user } of [GONE, BOSS]) await scene.mqRaft('user', 'delete', user);
   return index;
 }
 

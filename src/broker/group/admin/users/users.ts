@@ -55,18 +55,22 @@ export class Users {
   async change(change: UserChangeRequest): Promise<UserDescription> {
     const { user, secret, mayCreate } = change;
     checkUserName(user);
-    return this.#changing(change, (before) => {
-      if (before === null && !mayCreate) throw userNotFound(user);
-      if (before === null && secret === undefined) {
-        throw brokerError('secretNeeded', { user });
-      }
-      this.#checkRoom(before);
-      const { isSuper = before?.isSuper ?? false, isEnabled = before?.isEnabled ?? true } = change;
-      const isSame = before?.isSuper === isSuper && before.isEnabled === isEnabled;
-      const atMs = this.#context.time.nowMs();
-      const facts = { kind: 'userPut', user, isSuper, isEnabled, atMs } as const;
-      return [...(isSame ? [] : [facts]), ...this.#secretCommands(change, before, atMs)];
-    });
+    const isDemotion = change.isSuper === false || change.isEnabled === false;
+    const make = () =>
+      this.#changing(change, (before) => {
+        if (before === null && !mayCreate) throw userNotFound(user);
+        if (before === null && secret === undefined) {
+          throw brokerError('secretNeeded', { user });
+        }
+        this.#checkRoom(before);
+        const { isSuper = before?.isSuper ?? false, isEnabled = before?.isEnabled ?? true } =
+          change;
+        const isSame = before?.isSuper === isSuper && before.isEnabled === isEnabled;
+        const atMs = this.#context.time.nowMs();
+        const facts = { kind: 'userPut', user, isSuper, isEnabled, atMs } as const;
+        return [...(isSame ? [] : [facts]), ...this.#secretCommands(change, before, atMs)];
+      });
+    return isDemotion ? this.#keepingSuperUser(user, make) : make();
   }
 
   token(name: string, validForMs: number) {
@@ -89,10 +93,12 @@ export class Users {
     throw brokerError('secretUndecryptable', { user: name });
   }
 
-  async delete(user: string): Promise<boolean> {
-    if (this.#context.state.access.user(user) === null) return false;
-    await this.#propose([{ kind: 'userDelete', user }]);
-    return true;
+  delete(user: string): Promise<boolean> {
+    return this.#keepingSuperUser(user, async () => {
+      if (this.#context.state.access.user(user) === null) return false;
+      await this.#propose([{ kind: 'userDelete', user }]);
+      return true;
+    });
   }
 
   async put(request: AccessPutRequest): Promise<UserDescription> {
@@ -142,6 +148,19 @@ export class Users {
     const verdict = authorize(user, need, from);
     const rule = verdict.why === 'rule' ? describeRule(verdict.rule) : null;
     return { isAllowed: verdict.isAllowed, why: verdict.why, rule };
+  }
+
+  /** Refuses to take away the last enabled super user. One lock orders all such changes, so two cannot take away each other. */
+  #keepingSuperUser<T>(user: string, takeAway: () => Promise<T>): Promise<T> {
+    const { locks, state } = this.#context;
+    const isAdministrator = (each: User | null) => each?.isSuper === true && each.isEnabled;
+    if (!isAdministrator(state.access.user(user))) return takeAway();
+    return locks.withLock('super users: ', async () => {
+      const [first, second] = state.access.users().filter(isAdministrator);
+      if (first?.user === user && second === undefined)
+        throw brokerError('lastSuperUser', { user });
+      return takeAway();
+    });
   }
 
   /** Serialises the changes of one user, so that they do not overwrite each other. */
