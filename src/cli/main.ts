@@ -7,6 +7,7 @@ import { Command, CommanderError, InvalidArgumentError, Option } from 'commander
 import { strayCharacterIn } from '../base/odd-characters.ts';
 import { LOCAL, loadCommands } from './command-table.ts';
 import {
+  afterChanges,
   CliError,
   type Doing,
   type ErrorReport,
@@ -83,7 +84,7 @@ async function runCommand(
     }
     const problem = errorReportOf(error, doing);
     if (problem === null) throw error;
-    return report(problem, environment);
+    return report(afterChanges(problem, invocation.changesMade), environment);
   } finally {
     close();
   }

@@ -11,6 +11,7 @@ import {
 import { brokerError } from '../protocol/failures/errors.ts';
 import {
   BROKER_CALLS,
+  catalogueItemsOf,
   checkedAnswer,
   withNamedHandles,
 } from '../protocol/requests/broker-requests.ts';
@@ -22,6 +23,8 @@ export type Located<Item> = Item & { readonly brokerGroup?: string };
 
 /** Called for a broker group whose part is missing from an answer. */
 export type OnSilentGroup = (brokerGroup: string, error: BrokerError) => void;
+
+const REFUSING_CODES: readonly BrokerError['code'][] = ['badRequest', 'forbidden'];
 
 /** Whether the broker group lacks the topic or consumer group. Such a group is left out of the merged answer. */
 function isAbsence({ code }: BrokerError): boolean {
@@ -67,7 +70,9 @@ export async function partsOf<Part>(
     for (const each of silent) onSilentGroup?.(...each);
     return [first, ...others];
   }
-  if (silent[0] !== undefined) throw failureOf(...silent[0]);
+  // A refusal says more than a silence.
+  const failure = silent.find(([, { code }]) => REFUSING_CODES.includes(code)) ?? silent[0];
+  if (failure !== undefined) throw failureOf(...failure);
   const [absence] = errors.values();
   assert(absence !== undefined, 'a group answers or fails');
   throw absence;
@@ -108,4 +113,34 @@ export async function askEvery<R extends BrokerRequest>(
   });
   checkMerged?.(request, merged, answered);
   return checkedAnswer(request, merged);
+}
+
+/** These failures say nothing against the request, and end without it being repeated. */
+const PASSING_CODES: readonly BrokerError['code'][] = [
+  'timeout',
+  'busy',
+  'diskFull',
+  'standbyBehind',
+];
+
+/**
+ * A broker group confirms a change of the catalogue only after the catalogue has committed it, and the other groups copy
+ * it by themselves. So one confirmation makes it a success.
+ *
+ * @param onLacking is called for each broker group that has not confirmed such a change
+ * @returns the `onSilentGroup` for the request; undefined if it needs every broker group
+ */
+export function lackingAllowedFor(
+  request: BrokerRequest,
+  onLacking: OnSilentGroup,
+): OnSilentGroup | undefined {
+  // A deletion also removes what only each broker group has: messages, or offsets.
+  const isDeletion = request.kind === 'topicDelete' || request.kind === 'groupDelete';
+  if (isDeletion || catalogueItemsOf(request) === null) return undefined;
+  return (brokerGroup, error) => {
+    // A new secret must be shown in any case, and the change of a user may have ended the caller's own rights.
+    const isOfUser = 'user' in request;
+    if (!isOfUser && !PASSING_CODES.includes(error.code)) throw failureOf(brokerGroup, error);
+    onLacking(brokerGroup, error);
+  };
 }

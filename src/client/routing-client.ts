@@ -22,7 +22,7 @@ import { attemptAt, attemptMsOf } from './attempt.ts';
 import type { BrokerCallClient } from './broker-call-client.ts';
 import { summaryOf } from './call-outcome.ts';
 import { Connections } from './connections.ts';
-import { askEvery, type OnSilentGroup } from './every-group.ts';
+import { askEvery, lackingAllowedFor, type OnSilentGroup } from './every-group.ts';
 import { STATUS_TIMEOUT_MS } from './limits.ts';
 import {
   type KnownGroup,
@@ -61,6 +61,8 @@ export interface CallOptions {
 
 export class RoutingClient {
   readonly directory: NodeDirectory;
+  /** If set, a change that the catalogue has committed succeeds without the broker groups for which this is called. */
+  onLackingGroup: OnSilentGroup | undefined;
   protected readonly clientOptions: MqClientOptions;
   readonly #connections: Connections<BrokerCallClient>;
 
@@ -128,7 +130,8 @@ export class RoutingClient {
         const ask = (name: string) => this.askGroup(name, bare, options);
         const only = issuer ?? named;
         const all = names.filter((name) => options.exceptGroups?.has(name) !== true);
-        return askEvery(only === null ? all : [only], bare, ask, options.onSilentGroup);
+        const lacking = this.onLackingGroup && lackingAllowedFor(bare, this.onLackingGroup);
+        return askEvery(only === null ? all : [only], bare, ask, lacking ?? options.onSilentGroup);
       }
       case 'namedGroup': {
         const names = await this.brokerGroupNames();

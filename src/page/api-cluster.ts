@@ -59,17 +59,22 @@ interface OfUser {
 }
 
 /** The server generates the secret, and no later answer contains it. */
-interface Secret {
+export interface Confirmed {
+  /** The broker groups that have not confirmed the change. They copy it from the catalogue. */
+  readonly lacking: readonly SilentGroup[];
+}
+
+export interface Secret extends Confirmed {
   readonly secret: string;
 }
 
 export interface ClusterChanges {
-  topicCreate: { asks: NewTopic; answer: object };
+  topicCreate: { asks: NewTopic; answer: Confirmed };
   topicKeep: {
     asks: { readonly topic: string; readonly keepsUnconsumed: boolean };
-    answer: object;
+    answer: Confirmed;
   };
-  topicEdit: { asks: TopicEdit; answer: object };
+  topicEdit: { asks: TopicEdit; answer: Confirmed };
   /** The offsets come from a plan, so that messages stored since then are kept. */
   topicPurge: {
     asks: WithIds & {
@@ -82,24 +87,24 @@ export interface ClusterChanges {
   topicDelete: { asks: WithIds & { readonly topic: string }; answer: object };
   settingSet: {
     asks: { readonly key: string; readonly value: string; readonly isDryRun: boolean };
-    answer: { readonly plans: readonly SettingPlan[] };
+    answer: Confirmed & { readonly plans: readonly SettingPlan[] };
   };
-  groupPause: { asks: { readonly group: string; readonly isPaused: boolean }; answer: object };
+  groupPause: { asks: { readonly group: string; readonly isPaused: boolean }; answer: Confirmed };
   userAdd: { asks: OfUser & { readonly isSuper: boolean }; answer: Secret };
   userRotate: { asks: OfUser & { readonly keepOldMs: number }; answer: Secret };
   userSet: {
     asks: OfUser & { readonly isSuper?: boolean; readonly isEnabled?: boolean };
-    answer: object;
+    answer: Confirmed;
   };
-  userDelete: { asks: OfUser; answer: object };
-  ruleAdd: { asks: OfUser & AccessRuleDescription; answer: object };
+  userDelete: { asks: OfUser; answer: Confirmed };
+  ruleAdd: { asks: OfUser & AccessRuleDescription; answer: Confirmed };
   /** Takes the actions out of all the user's rules for the resource. */
   ruleRemove: {
     asks: OfUser & Omit<AccessRuleDescription, 'isDenied' | 'sources'>;
-    answer: object;
+    answer: Confirmed;
   };
   /** A limit of 0 removes the quota. */
-  quotaSet: { asks: { readonly quotas: readonly Quota[] }; answer: object };
+  quotaSet: { asks: { readonly quotas: readonly Quota[] }; answer: Confirmed };
 }
 
 export type GroupPurgePlan = PurgePlan & { readonly brokerGroup: string };

@@ -40,6 +40,9 @@ export function ask<N extends Name>(
 /** Fired on the window after a change, so that every view asks again. */
 const CHANGED = 'mq-raft-changed';
 
+/** Fired on the window after a change of the catalogue. Its `detail` lists the broker groups that lack it. */
+export const CONFIRMED = 'mq-raft-confirmed';
+
 export async function change<N extends keyof Changes>(
   token: string,
   name: N,
@@ -50,6 +53,7 @@ export async function change<N extends keyof Changes>(
   const answer = await fetched<Changes[N]['answer']>(`/api/${name}`, init);
   // `operate` and `planReset` are repeated while a plan is shown.
   if (name !== 'operate' && name !== 'planReset') dispatchEvent(new Event(CHANGED));
+  if ('lacking' in answer) dispatchEvent(new CustomEvent(CONFIRMED, { detail: answer.lacking }));
   return answer;
 }
 

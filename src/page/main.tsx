@@ -5,6 +5,7 @@ import { useEffect, useState } from 'preact/hooks';
 import type { Session } from './api.ts';
 import { SESSION_CHANGED, useAnswer } from './ask.ts';
 import { plainText } from './format.ts';
+import { LackingLastChange } from './lacking.tsx';
 import {
   firstLanguage,
   keepLanguage,
@@ -71,6 +72,7 @@ function Page(): VNode {
         <main>
           {session === null && <Answered live={live}>{() => null}</Answered>}
           {providerOutcome !== null && <ProviderOutcome outcome={providerOutcome} />}
+          <LackingLastChange />
           {mustSignIn && <SignIn />}
           {session !== null && !mustSignIn && <Shown key={session.user} place={place} />}
           {!mustSignIn && <Foot session={session} />}

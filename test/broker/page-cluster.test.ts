@@ -170,9 +170,16 @@ test('a topic is created once, and a repeated test message is stored once', asyn
   equal((await ask('find', { id: 'k' })).messages[0]?.message.body.text, '{"a":1}');
 });
 
-test('a change that a broker group misses is not reported as done', async (t) => {
-  const { raw } = await openPage(t, await openBroker());
-  const { answer, status } = await raw('userAdd', posted({ user: 'app', isSuper: false }));
+test('a change that a broker group misses shows its secret, and names that group', async (t) => {
+  const open = () => openBroker({ accessMode: 'observe' });
+  const { change, raw } = await openPage(t, await open(), await open());
+  await change('userAdd', { user: 'app', isSuper: false });
+  const { lacking, secret } = await change('userRotate', { user: 'app', keepOldMs: 0 });
+  deepEqual(lacking, SILENT);
+  const headers = { authorization: `Basic ${btoa(`app:${secret}`)}` };
+  match(JSON.stringify(await raw('session', { headers })), /"user":"app"/);
+  const dryRun = { key: 'retention-hours', value: '1', isDryRun: true };
+  const { answer, status } = await raw('settingSet', posted(dryRun));
   deepEqual([status, answer.error], [503, 'Broker group g3: No node answers.']);
 });
 

@@ -52,6 +52,29 @@ export function isTransient(report: ErrorReport | null): report is ErrorReport {
   return isUnanswered || report?.isTransient === true;
 }
 
+/** The exit codes which promise that nothing was changed. */
+const UNCHANGED_EXITS: readonly CliExit[] = [
+  CLI_EXIT.refused,
+  CLI_EXIT.conflict,
+  CLI_EXIT.declined,
+];
+
+/** The error of a later step, as that of the whole command. */
+export function afterChanges(report: ErrorReport, changes: readonly string[]): ErrorReport {
+  if (changes.length === 0) return report;
+  const { exit, what, why, todo } = report;
+  const kept = exit === CLI_EXIT.unavailable ? CLI_EXIT.unknown : exit;
+  return {
+    exit: UNCHANGED_EXITS.includes(exit) ? CLI_EXIT.failure : kept,
+    what: what.replace('nothing was changed', 'this step changed nothing'),
+    why: [...(why === null ? [] : [why]), ...changes.map((each) => `done before: ${each}`)].join(
+      '\n',
+    ),
+    todo,
+    isTransient: report.isTransient === true,
+  };
+}
+
 /** What the user was doing, for the error message. */
 export interface Doing {
   /** `send orders`: the command as it was typed. */

@@ -154,6 +154,8 @@ export interface CliEnvironment {
   runDev(options: DevOptions): Promise<number>;
   /** Set by a command that runs others and retries them. It gets their transient errors, which are then not printed. */
   readonly onTransientError?: ((what: string) => void) | undefined;
+  /** Set by a command that runs others: what it has changed before this one. */
+  readonly changesMade?: readonly string[];
 }
 
 export class Interrupted extends Error {

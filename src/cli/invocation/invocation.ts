@@ -82,6 +82,10 @@ export interface Invocation {
   sawOneGroup(): boolean;
   /** Options for a request that needs every broker group. With node addresses it reaches one, which is then reported. */
   readonly everywhere: CallOptions;
+  /** Warns that a broker group has not confirmed a change which the catalogue has committed. */
+  readonly noteLacking: OnSilentGroup;
+  /** What a command of several steps has changed so far. A later error lists it, and promises no unchanged cluster. */
+  readonly changesMade: string[];
   /** What the command is doing, for error messages. */
   doing(): Doing;
   print(text: string): void;
@@ -162,8 +166,10 @@ export function openInvocation(
     timeoutMs,
     hasTimeout: options.timeout !== undefined,
     ...gaps,
+    changesMade: [...(environment.changesMade ?? [])],
     client: () => {
       client ??= environment.openClient(target().target, timeoutMs);
+      client.onLackingGroup = invocation.noteLacking;
       return client;
     },
     admin: () => {
@@ -205,8 +211,17 @@ function gapsOf(
     const exit = errorReportOf(error, doing())?.exit ?? CLI_EXIT.failure;
     silentGroups.set(brokerGroup, { exit, why: error.message, isJoining: hasNoUsersYet(error) });
   };
+  const lacking = new Set<string>();
+  const noteLacking: OnSilentGroup = (brokerGroup, { message }) => {
+    if (!lacking.has(brokerGroup))
+      note(
+        `warning: broker group ${brokerGroup} has not confirmed the change, and may lack it until it has copied the catalogue: ${message}`,
+      );
+    lacking.add(brokerGroup);
+  };
   return {
     ...given,
+    noteLacking,
     reading: { signal, onUnconfirmed },
     isUnconfirmed: () => isUnconfirmed,
     sawOneGroup: () => sawOneGroup,

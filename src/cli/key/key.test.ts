@@ -205,6 +205,29 @@ test('`cluster apply` rotates to the key-generation of its file, once', async (t
   doesNotMatch(terminal.stdout.text, /key rotate/);
 });
 
+test('`cluster apply` outlives the token that its rotation ends, also when it is resumed', async (t) => {
+  const { brokers, copyTo, terminal } = await openScene(t);
+  new ProductionDirectory('/ops', terminal.environment()).create();
+  const asked = { kind: 'userToken', user: 'alice', validForMs: 3_600_000 } as const;
+  terminal.files.set('/token', (await brokers[0]!.serve(asked, 'userToken')).token);
+  const groups = 'broker-groups:\n  b0: { voters: { n0: n0 } }\n  b1: { voters: { n1: n1 } }';
+  const text = `cluster: dev\nname-servers: [127.0.0.1]\n${groups}\nkey-generation: 2\n`;
+  terminal.files.set('/cluster.yaml', text);
+  let copyCount = 0;
+  terminal.intercept = () =>
+    copyCount === 3 && 'token' in (terminal.credentials ?? {})
+      ? failed('unauthenticated', 'The token is not valid.')
+      : null;
+  const words = 'cluster apply /cluster.yaml --cluster-dir /ops --credentials /token --yes';
+  for (; copyCount < 3; copyCount++) {
+    equal(await terminal.run(...words.split(' '), '--no-wait'), 0, terminal.stderr.text);
+    copyTo(SERVERS);
+  }
+  equal(await terminal.run(...words.split(' '), '--wait', '5s'), 0, terminal.stderr.text);
+  match(terminal.stdout.text, /done: cluster dev matches/);
+  match(terminal.stderr.text, /mq-raft login/);
+});
+
 test('`key reseal` takes a retired key, and sends none that is still accepted', async (t) => {
   const { isAliceIn, rings, state, terminal } = await openScene(t);
   equal(await terminal.run('key', 'reseal', PATH), 4);

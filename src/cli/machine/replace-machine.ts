@@ -7,7 +7,7 @@ import { SMALL_FILE_SIZE_BYTES_MAX } from '../../base/text-file.ts';
 import { addAllowOption, type ChangeFlags } from '../change/change-options.ts';
 import { ClusterAccess } from '../cluster/file/cluster-access.ts';
 import type { ClusterFile } from '../cluster/file/cluster-file.ts';
-import { problemsError } from '../cluster/file/output.ts';
+import { commandOf, problemsError } from '../cluster/file/output.ts';
 import { parseClusterFile } from '../cluster/file/parse.ts';
 import { survey } from '../cluster/file/survey.ts';
 import { requireMachine } from '../cluster/machines/group-admin.ts';
@@ -101,7 +101,9 @@ async function replace(invocation: Invocation, job: Job): Promise<number> {
   const destruction = { what, word: from, isAgreed: options.yes === true, details: () => plan };
   await access.with((each) => typedConfirmation(each, destruction));
   environment.files.write(path, after, FILE_MODE);
-  note(`${path} has the new nodes. To continue later: mq-raft ${apply.map(shellWord).join(' ')}`);
+  const written = `${path} has the new nodes. To continue later: ${commandOf({ words: apply })}`;
+  note(written);
+  invocation.changesMade.push(written);
   return access.run([...apply, '--yes', ...(options.wait ? [] : ['--no-wait'])]);
 }
 

@@ -102,6 +102,7 @@ async function exchange(
   const kind = { confirm: nodeId, allow: IN_PLACE_RISKS, hasNoRiskFlags: true, typed } as const;
   const exit = await runChange(invocation, { kind: 'remove', nodeIds: [nodeId] }, flags, kind);
   if (exit !== CLI_EXIT.ok || flags.dryRun) return exit;
+  invocation.changesMade.push(`${nodeId} is removed`);
   return runChange(invocation, add, later, { confirm: null, writeFolder });
 }
 

@@ -1,5 +1,6 @@
 /** `mq-raft cert revoke|list`: the cluster's list of revoked certificates. The other verbs of `cert` need no cluster. */
 import type { Command } from 'commander';
+import { partsOf } from '../../client/every-group.ts';
 import { fingerprintOf, nameOf } from '../../io/certificate-chain.ts';
 import { identityInAltNames } from '../../io/certificate-identity.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
@@ -66,9 +67,8 @@ async function revokeOne(
   const label = printable(certificate.name || certificate.fingerprint);
   if (isDryRun) return printDryRun(invocation, `revoke the certificate ${label}`);
   // Each broker group has copied it when it answers.
-  for (const name of await client().brokerGroupNames()) {
-    await client().askGroup(name, request, { signal });
-  }
+  const confirm = (name: string) => client().askGroup(name, request, { signal });
+  await partsOf(await client().directory.names(), confirm, invocation.noteLacking);
   const told = { kind: 'certificateRevoked', ...certificate, silent };
   print(output === 'json' ? jsonLine(told) : `revoked the certificate ${label}\n`);
   if (silent.length > 0)

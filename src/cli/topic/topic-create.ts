@@ -109,7 +109,10 @@ async function createTopic(
       ? {
           // The raft port takes these from any machine by default, unlike `topicChange` (ADR-12).
           created: await client.topicPut(name, queueCount, { signal }),
-          topic: await client.topicDescribe(name, { signal }),
+          topic: await client.topicDescribe(name, {
+            signal,
+            onSilentGroup: invocation.noteLacking,
+          }),
         }
       : await client.topicChange(
           { topic: name, mayCreate: true, queueCount, messageTypes: [], ...settings },

@@ -171,7 +171,8 @@ async function changeSecret(
   const made = secretFile === undefined ? environment.newId() : null;
   const secret = made ?? (await readSecret(invocation, secretFile ?? '-'));
   const client = invocation.client();
-  const known = mayCreate ? await client.users({ signal }) : [];
+  // The change itself names a silent broker group, and fails if that one has the catalogue.
+  const known = mayCreate ? await client.users({ signal, onSilentGroup: () => {} }) : [];
   if (known.some((each) => each.user === user)) {
     throw usageError(`User ${user} exists already`, `change it with \`mq-raft user set ${user}\``);
   }
@@ -305,6 +306,9 @@ async function deleteUser(
   const { client, output, print, signal } = invocation;
   if (dryRun) {
     const found = (await client().users({ signal })).find((each) => each.user === user);
+    // A deletion is refused where disabling is.
+    const disabling = { user, mayCreate: false, isEnabled: false, isDryRun: true };
+    if (found?.isSuper) await client().userChange(disabling, { signal });
     return printDryRun(
       invocation,
       found === undefined ? null : `delete user ${user} with ${plural(found.rules.length, 'rule')}`,

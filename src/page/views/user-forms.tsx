@@ -3,9 +3,11 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { HOUR_MS } from '../../base/durations.ts';
 import { Confirmation, useAct } from '../act.tsx';
+import type { Secret as NewSecret } from '../api-cluster.ts';
 import { holdSession } from '../ask.ts';
 import { CheckField, ChoiceField, TextField } from '../fields.tsx';
 import { durationText } from '../format.ts';
+import { Lacking } from '../lacking.tsx';
 import { useWords } from '../language.ts';
 import { linkTo } from '../place.ts';
 import { useSession } from '../session.ts';
@@ -17,7 +19,7 @@ interface Form {
   readonly onClose: () => void;
 }
 
-function Secret({ secret }: { readonly secret: string }): VNode {
+function Secret({ lacking, secret }: NewSecret): VNode {
   const { users } = useWords();
   return (
     <div role="status">
@@ -25,6 +27,7 @@ function Secret({ secret }: { readonly secret: string }): VNode {
       <p>
         {users.secret}: <code class="command secret">{secret}</code>
       </p>
+      <Lacking groups={lacking} />
     </div>
   );
 }
@@ -44,9 +47,9 @@ export function AddUser({ onClose }: Form): VNode {
   const act = useAct();
   const [user, setUser] = useState('');
   const [isSuper, setSuper] = useState(false);
-  const [secret, setSecret] = useState<string | null>(null);
+  const [secret, setSecret] = useState<NewSecret | null>(null);
   const add = async (): Promise<void> =>
-    setSecret((await act.make('userAdd', { user: user.trim(), isSuper }))?.secret ?? null);
+    setSecret(await act.make('userAdd', { user: user.trim(), isSuper }));
   return (
     <Confirmation
       title={secret === null ? users.add : user}
@@ -64,7 +67,7 @@ export function AddUser({ onClose }: Form): VNode {
           </div>
         </>
       ) : (
-        <Secret secret={secret} />
+        <Secret {...secret} />
       )}
     </Confirmation>
   );
@@ -75,11 +78,10 @@ export function RotateSecret({ onClose, user }: Form & { readonly user: string }
   const { common, users } = words;
   const act = useAct();
   const [hours, setHours] = useState('0');
-  const [secret, setSecret] = useState<string | null>(null);
+  const [secret, setSecret] = useState<NewSecret | null>(null);
   useEffect(holdSession, []);
   const rotate = async (): Promise<void> => {
-    const rotated = await act.make('userRotate', { user, keepOldMs: Number(hours) * HOUR_MS });
-    setSecret(rotated?.secret ?? null);
+    setSecret(await act.make('userRotate', { user, keepOldMs: Number(hours) * HOUR_MS }));
   };
   const later = KEPT_HOURS.map((count) => [count, common.in(durationText(count * HOUR_MS, words))]);
   return (
@@ -106,7 +108,7 @@ export function RotateSecret({ onClose, user }: Form & { readonly user: string }
           </div>
         </>
       ) : (
-        <Secret secret={secret} />
+        <Secret {...secret} />
       )}
     </Confirmation>
   );

@@ -28,6 +28,8 @@ export const frameEn = {
     oldAnswer: 'Showing the last known data.',
     outcomeUnknown: 'No answer. Check whether it took effect before you try again.',
     silent: (group: string) => `Broker group ${group} did not answer. Its data is not shown.`,
+    lacking: (groups: string) =>
+      `The change is made, but not confirmed by ${groups}. A broker group lacks it until it has copied the catalogue.`,
     lookOnly: 'Read-only. To make changes, open the page on the broker’s machine.',
     find: 'Filter by name',
     sortBy: 'Sort by',
@@ -93,6 +95,7 @@ export const frameZh: typeof frameEn = {
     oldAnswer: '这里显示的是最后一次得到的数据。',
     outcomeUnknown: '没有得到应答。请先确认是否已执行，再重试。',
     silent: (group) => `Broker 组 ${group} 没有应答，这里缺少它的数据`,
+    lacking: (groups) => `变更已生效，但 ${groups} 尚未确认。Broker 组同步目录后才会有此变更。`,
     lookOnly: '当前只能查看。变更需要在 Broker 所在的机器上进行。',
     find: '名称包含',
     sortBy: '排序',

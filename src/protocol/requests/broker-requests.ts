@@ -336,6 +336,14 @@ export function traitsOf(request: BrokerRequest): RequestTraits<BrokerRequest> {
   return BROKER_CALLS.formOf(request).traits;
 }
 
+/** The items of the catalogue that a request changes; null if it is no such change. */
+export function catalogueItemsOf(request: BrokerRequest) {
+  if (('isDryRun' in request && request.isDryRun) || ('dryRun' in request && request.dryRun)) {
+    return null;
+  }
+  return traitsOf(request).catalogueItems?.(request) ?? null;
+}
+
 export function routeOf(request: BrokerRequest): Route {
   return BROKER_CALLS.formOf(request).routing.routeOf(request);
 }

@@ -11,6 +11,7 @@ import {
 } from '../../../../test/cli/memory-environment.ts';
 import {
   aChanged,
+  aCheck,
   aHealth,
   aMembersReport,
   aPlan,
@@ -168,6 +169,38 @@ test('machine replace gives a new disk its node, in the cluster and in the file'
   equal(await replace(FILE, '10.0.0.3', '--yes', '-o', 'json'), 0, scene.stderr.text);
   equal(JSON.parse(scene.stdout.text.trim().split('\n').at(-1) ?? '').state, 'done');
   deepEqual([fileNow(), scene.changes], [NEW_DISK, IN_PLACE]);
+});
+
+test('a refusal after the first change says what has been changed', async () => {
+  const path = '/ops/cluster.yaml';
+  const checks = [aCheck({ verdict: 'failed' })];
+  for (const [text, words, done] of [
+    [FILE, `machine replace 10.0.0.3 --file ${path}`, /cluster.yaml has the new nodes.*remove n3/s],
+    [NEW_DISK, `cluster apply ${path} --prune`, /member remove n3/],
+    [FILE, 'replace n3 n4 --in-place --broker-group broker-a', /n3 is removed/],
+  ] as const) {
+    const scene = new Scene();
+    const { answerAdmin } = scene.cluster;
+    scene.cluster.answerAdmin = (call, address) =>
+      call.request.kind === 'add' && scene.changes.length > 0
+        ? { kind: 'answer', response: { kind: 'refused', plan: aPlan(), checks } }
+        : answerAdmin(call, address);
+    scene.files.set(path, text);
+    equal(await scene.run(...words.split(' '), '--yes'), 1, scene.stderr.text);
+    doesNotMatch(scene.stdout.text + scene.stderr.text, /nothing was changed/i);
+    match(/done before.*/s.exec(scene.stderr.text)?.[0] ?? '', done);
+  }
+});
+
+test('apply does not wait for a cluster that refuses its credentials', async () => {
+  const scene = new Scene();
+  const { answerAdmin } = scene.cluster;
+  scene.cluster.answerAdmin = (call, address) =>
+    scene.changes.length > 0
+      ? { kind: 'failure', code: 'forbidden', message: 'The token has expired.' }
+      : answerAdmin(call, address);
+  equal(await scene.apply(NEW_DISK, '--prune', '--yes', '--wait', '30s'), 1, scene.stderr.text);
+  match(scene.stderr.text, /error: .*token has expired/s);
 });
 
 test('replace --in-place resumes, and repeats no step', async () => {

@@ -16,6 +16,7 @@ import {
 } from '../../invocation/invocation.ts';
 import { typedConfirmation } from '../../invocation/typed-confirmation.ts';
 import type { Verb } from '../../invocation/verb.ts';
+import { KeyFiles } from '../../production/key-files.ts';
 import { ADMINISTRATOR } from '../../production/production-directory.ts';
 import type { RunCli } from '../../support/support-files.ts';
 import { requireVacant } from './address-check.ts';
@@ -103,6 +104,10 @@ async function apply(
   const { variables } = invocation.environment;
   const isReachGiven = (options.ca ?? variables['MQ_RAFT_CA']) !== undefined;
   if (!isReachGiven && directory.hasIssued(ADMINISTRATOR)) access.directory = directory;
+  if (directory.exists && first.keyGeneration !== undefined) {
+    const { rotation } = new KeyFiles(directory.keyPath, invocation.environment.files);
+    if (rotation?.step === 'drop') await access.outliveToken(directory);
+  }
   const seen = await access.with(survey);
   const file = clusterFileOf(path, text, [...seen.retired.keys()]);
   const all = new Folders(directory, file, invocation.environment);

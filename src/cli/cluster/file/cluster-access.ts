@@ -22,7 +22,7 @@ export class ClusterAccess {
   /** Its authority and administrator stand in for a missing context, as on a colleague's machine. */
   directory: ProductionDirectory | undefined;
   readonly #outer: Invocation;
-  readonly #options: GlobalOptions;
+  #options: GlobalOptions;
   readonly #cluster: string;
   readonly #runCli: RunCli;
 
@@ -79,6 +79,16 @@ export class ClusterAccess {
     putContext(this.#outer.environment, { ...context, kind: 'nameServers', addresses });
   }
 
+  /** A rotation of the cluster key ends every token, so the key takes the place of the caller's. */
+  async outliveToken({ keyPath }: ProductionDirectory): Promise<void> {
+    const credentials = await this.with(async (invocation) => invocation.credentials);
+    if (credentials === null || !('token' in credentials)) return;
+    this.#options = { ...this.#options, credentials: keyPath };
+    this.#outer.note(
+      `The rotation ends your token, so this command goes on with ${keyPath}. Afterwards, get a new one with \`mq-raft login\`.`,
+    );
+  }
+
   /** Runs the work with all name servers, including those that the context lacks. */
   async with<T>(work: (invocation: Invocation) => Promise<T>): Promise<T> {
     const { environment, doing } = this.#outer;
@@ -111,6 +121,7 @@ export class ClusterAccess {
     return this.#runCli([...words, ...flags], {
       ...environment,
       onTransientError,
+      changesMade: this.#outer.changesMade,
       stdout: onOutput === undefined ? stdout : { ...stdout, write: onOutput },
     });
   }

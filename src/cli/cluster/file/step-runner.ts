@@ -2,7 +2,7 @@
 
 import { delay } from '../../../io/pause.ts';
 import { slotOf } from '../../../protocol/broker-ports.ts';
-import { errorReportOf, isTransient } from '../../invocation/cli-error.ts';
+import { errorReportOf, hasNoUsersYet, isTransient } from '../../invocation/cli-error.ts';
 import { CLI_EXIT } from '../../invocation/exit-codes.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 import { writeArchiver } from '../../production/archiver-machine.ts';
@@ -62,6 +62,7 @@ export class StepRunner {
     let said = '';
     let outageCount = 0;
     for (let seen = first; ; seen = await access.with(survey)) {
+      this.#requireAdmitted(seen);
       const ofServers = driftOf(file, seen, this.#founding.groups, prunes);
       const drift = withKeyStep(ofServers, file, this.#job.folders?.directory, files);
       if (drift.problems.length > 0) throw problemsError(path, CLI_EXIT.conflict, drift.problems);
@@ -94,6 +95,12 @@ export class StepRunner {
     }
   }
 
+  /** No wait mends credentials that have ended. Only a new broker group refuses them for a time. */
+  #requireAdmitted({ groups, silent }: Survey): void {
+    const [error] = [...silent.values()].filter((each) => isDenial(each) && !hasNoUsersYet(each));
+    if (error !== undefined && groups.length === 0 && !this.#founding.isNew) throw error;
+  }
+
   /** @returns the exit code of the command that was run; null if nothing can run */
   async #advance(drift: Drift): Promise<number | null> {
     const { folders, wordsOf } = this.#job;
@@ -115,8 +122,10 @@ export class StepRunner {
     );
     if (step === undefined) return null;
     if (this.#isNews(commandOf(step))) this.#job.invocation.note(`running ${commandOf(step)}`);
-    const outcome = await this.#try([...wordsOf(step), ...this.#waitFlags(step)]);
+    const outcome = await this.#try(step, [...wordsOf(step), ...this.#waitFlags(step)]);
     if (outcome !== null) this.#begun.add(commandOf(step));
+    if (step.kind === 'key' && folders !== null && isAccepted(outcome))
+      await this.#job.access.outliveToken(folders.directory);
     return outcome === CLI_EXIT.pending ? null : outcome;
   }
 
@@ -129,11 +138,17 @@ export class StepRunner {
   }
 
   /** @returns the exit code; null after a transient error */
-  async #try(words: readonly string[], onOutput?: (text: string) => void): Promise<number | null> {
+  async #try(
+    step: Pick<Step, 'words'>,
+    words: readonly string[],
+    onOutput?: (text: string) => void,
+  ): Promise<number | null> {
     const exit = await this.#job.access.run(words, onOutput, (what) => {
       this.#setback = what;
     });
-    return this.#setback === null ? exit : null;
+    if (this.#setback !== null) return null;
+    if (isAccepted(exit)) this.#job.invocation.changesMade.push(commandOf(step));
+    return exit;
   }
 
   readonly #isNews = (name: string): boolean =>
@@ -150,7 +165,8 @@ export class StepRunner {
       this.#setback = report.what;
       return null;
     }
-    return this.#try(['user', 'add', ADMINISTRATOR, '--super']);
+    const words = ['user', 'add', ADMINISTRATOR, '--super'];
+    return this.#try({ words }, words);
   }
 
   /** Adds the new nodes, and prints the lines of all machines that can be installed now. */
@@ -166,8 +182,8 @@ export class StepRunner {
     for (const step of [...adding, ...joining]) {
       if (step.adds === undefined || !isNews(step.adds.raftAddress)) continue;
       const waiting = joining.includes(step) ? folders?.waiting(step.adds) : null;
-      if (!waiting && folders === null) exit = await this.#try(wordsOf(step));
-      else if (!waiting) exit = await this.#try([...wordsOf(step), '-o', 'json'], () => {});
+      if (!waiting && folders === null) exit = await this.#try(step, wordsOf(step));
+      else if (!waiting) exit = await this.#try(step, [...wordsOf(step), '-o', 'json'], () => {});
       if (this.#setback !== null) this.#announced.delete(step.adds.raftAddress);
       if (this.#setback !== null || (exit ?? CLI_EXIT.ok) !== CLI_EXIT.ok) break;
       const folder = waiting ?? folders?.waiting(step.adds);
@@ -198,6 +214,18 @@ export class StepRunner {
   }
 }
 
+function isAccepted(exit: number | null): boolean {
+  return exit === CLI_EXIT.ok || exit === CLI_EXIT.pending;
+}
+
+function codeOf(error: Error | undefined): unknown {
+  return error !== undefined && 'code' in error ? error.code : 'timeout';
+}
+
+function isDenial(error: Error | undefined): boolean {
+  return codeOf(error) === 'forbidden' || codeOf(error) === 'unauthenticated';
+}
+
 function waitsOf(drift: Drift, { silent }: Survey, founding: Founding): readonly string[] {
   const namesByWait = new Map<string, string[]>();
   for (const { name } of drift.absent) {
@@ -222,10 +250,8 @@ function waitsOf(drift: Drift, { silent }: Survey, founding: Founding): readonly
 
 /** @param isAdded the broker group is new in a cluster that runs */
 function groupWaitOf(error: Error | undefined, isAdded: boolean): string {
-  const code = error !== undefined && 'code' in error ? error.code : 'timeout';
   // A new broker group refuses every user until it has copied them.
-  if (isAdded && (code === 'forbidden' || code === 'unauthenticated'))
-    return "to start all nodes, and copy the cluster's users";
+  if (isAdded && isDenial(error)) return "to start all nodes, and copy the cluster's users";
   // The message of a timeout counts attempts, so it would be new every time.
-  return `to serve${code === 'timeout' ? '' : ` (${error?.message})`}`;
+  return `to serve${codeOf(error) === 'timeout' ? '' : ` (${error?.message})`}`;
 }

@@ -1,13 +1,14 @@
 /**
  * Changes to topics, consumer groups, users, rules, quotas and settings. Each goes to every broker group, as on the command line, and
- * fails if one does not answer. The services hold the rules.
+ * names those that have not confirmed it. The services hold the rules.
  */
 
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
 import { PhysicalOffset } from '../../../../base/units.ts';
-import { askEvery } from '../../../../client/every-group.ts';
+import { askEvery, lackingAllowedFor, type OnSilentGroup } from '../../../../client/every-group.ts';
 import { existedIn, withIds } from '../../../../client/with-ids.ts';
+import { type SilentGroup, silentGroup } from '../../../../protocol/failure-reason.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES } from '../../../../protocol/quota.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../../../protocol/security/access.ts';
@@ -84,16 +85,24 @@ const FORMS = {
 } as const;
 
 type Forms = typeof FORMS;
+type Make = <R extends BrokerRequest>(
+  request: R,
+) => Promise<{ readonly answer: AnswerTo<R>; readonly lacking: readonly SilentGroup[] }>;
 
 export function catalogueChanges({
   cluster,
 }: PageSources): Readonly<Record<keyof Forms, AnyChange>> {
-  const inAll = <R extends BrokerRequest>(request: R) => {
+  const inAll = <R extends BrokerRequest>(request: R, onSilent?: OnSilentGroup) => {
     const ask = (brokerGroup: string) => cluster.ask(brokerGroup, request, API_LIMITS.listMs);
     const [only = '', ...others] = cluster.groups;
-    return others.length === 0 ? ask(only) : askEvery(cluster.groups, request, ask);
+    return others.length === 0 ? ask(only) : askEvery(cluster.groups, request, ask, onSilent);
   };
-  const done = (request: BrokerRequest) => inAll(request).then(() => ({}));
+  const made: Make = async (request) => {
+    const lacking: SilentGroup[] = [];
+    const onLacking: OnSilentGroup = (name, error) => lacking.push(silentGroup(name, error));
+    return { answer: await inAll(request, lackingAllowedFor(request, onLacking)), lacking };
+  };
+  const done = async (request: BrokerRequest) => ({ lacking: (await made(request)).lacking });
   return {
     topicCreate: change<'topicCreate', Forms['topicCreate']>(
       FORMS.topicCreate,
@@ -111,26 +120,32 @@ export function catalogueChanges({
     topicKeep: change<'topicKeep', Forms['topicKeep']>(FORMS.topicKeep, (order) =>
       done({ kind: 'topicChange', mayCreate: false, messageTypes: [], ...order }),
     ),
-    ...removingChanges(cluster, inAll),
+    ...removingChanges(cluster, inAll, made),
     groupPause: change<'groupPause', Forms['groupPause']>(FORMS.groupPause, (order) =>
       done({ kind: 'groupChange', mayCreate: false, ...order }),
     ),
     userAdd: change<'userAdd', Forms['userAdd']>(FORMS.userAdd, async (order) => {
-      const { users } = await inAll({ kind: 'userList' });
+      // Both requests may wait for a silent broker group, and the browser must still be there for the secret.
+      const { users } = (await cluster.askAll({ kind: 'userList' }, API_LIMITS.callMs)).answer;
       if (users.some((each) => each.user === order.user)) {
         throw brokerError('userExists', { user: order.user });
       }
       const secret = randomUUID();
-      await inAll({ kind: 'userChange', mayCreate: true, secret, ...order });
-      return { secret };
+      return { secret, ...(await done({ kind: 'userChange', mayCreate: true, secret, ...order })) };
     }),
     userRotate: change<'userRotate', Forms['userRotate']>(
       FORMS.userRotate,
       async ({ keepOldMs, ...order }) => {
         const secret = randomUUID();
         const kept = keepOldMs === 0 ? {} : { keepOldMs };
-        await inAll({ kind: 'userChange', mayCreate: false, secret, ...order, ...kept });
-        return { secret };
+        const request = {
+          kind: 'userChange',
+          mayCreate: false,
+          secret,
+          ...order,
+          ...kept,
+        } as const;
+        return { secret, ...(await done(request)) };
       },
     ),
     userSet: change<'userSet', Forms['userSet']>(FORMS.userSet, (order) =>
@@ -155,11 +170,12 @@ export function catalogueChanges({
 function removingChanges(
   cluster: PageSources['cluster'],
   inAll: <R extends BrokerRequest>(request: R) => Promise<AnswerTo<R>>,
+  made: Make,
 ) {
   return {
     topicEdit: change<'topicEdit', Forms['topicEdit']>(FORMS.topicEdit, async (order) => {
-      await inAll({ kind: 'topicChange', mayCreate: false, ...order });
-      return {};
+      const { lacking } = await made({ kind: 'topicChange', mayCreate: false, ...order });
+      return { lacking };
     }),
     topicPurge: change<'topicPurge', Forms['topicPurge']>(
       FORMS.topicPurge,
@@ -182,8 +198,8 @@ function removingChanges(
     settingSet: change<'settingSet', Forms['settingSet']>(
       FORMS.settingSet,
       async (order, { actor }) => {
-        const { plans } = await inAll({ kind: 'settingPut', ...order, actor });
-        return { plans };
+        const { answer, lacking } = await made({ kind: 'settingPut', ...order, actor });
+        return { plans: answer.plans, lacking };
       },
     ),
   };

@@ -8,7 +8,7 @@
 
 import { levelOfSetting } from '../../../../protocol/cluster-settings.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
-import { routeOf, traitsOf } from '../../../../protocol/requests/broker-requests.ts';
+import { catalogueItemsOf, routeOf } from '../../../../protocol/requests/broker-requests.ts';
 import { isBaseless } from '../../../../store/state/features/catalogue/overrides.ts';
 import {
   catalogueItems,
@@ -38,11 +38,7 @@ const SERVED_WHILE_NEW: readonly BrokerRequest['kind'][] = [
 
 /** The items that a request changes; null if it is no change of the catalogue. */
 function keysOf(request: BrokerRequest): readonly string[] | null {
-  if (('isDryRun' in request && request.isDryRun) || ('dryRun' in request && request.dryRun)) {
-    return null;
-  }
-  const items = traitsOf(request).catalogueItems?.(request);
-  return items?.map((item) => itemKey(...item)) ?? null;
+  return catalogueItemsOf(request)?.map((item) => itemKey(...item)) ?? null;
 }
 
 export class Changes {
