@@ -7,6 +7,9 @@ import type { Owner } from '../interop/helpers/owner.ts';
 import { type TestCluster, waitFor } from '../interop/helpers/test-cluster.ts';
 import { THIS_BUILD } from './released-program.ts';
 
+/** Some commands move 100 MiB. */
+const COMMAND_TIMEOUT_MS = 90_000;
+
 interface FeaturesLine {
   readonly level: number;
   readonly levelMax: number;
@@ -31,7 +34,7 @@ export class FeatureOperator {
     const endpoints = this.#cluster.nodes.map(({ raft }) => raft).join(',');
     const asked = [...words, '--endpoints', endpoints, '--timeout', '30s', '-o', 'json'];
     const launcher = [process.execPath, this.#program] as const;
-    return new CommandProcess(this.#owner, this.#cwd, asked, launcher).end();
+    return new CommandProcess(this.#owner, this.#cwd, asked, launcher).end(COMMAND_TIMEOUT_MS);
   }
 
   async run(...words: readonly string[]): Promise<CommandEnd> {
