@@ -29,6 +29,7 @@ import type { CommittedEntry, RecordResult } from '../store/state/derived-state.
 import { ApplyLoop } from './apply-loop.ts';
 import { Building } from './building.ts';
 import { CatchUpPace, urgencyOf } from './catch-up-pace.ts';
+import { CopyGuard } from './copy-guard.ts';
 import { EntrySender } from './entry-sender.ts';
 import { LOG_WRITES_PENDING_MAX } from './limits.ts';
 import { PackScheduler } from './pack-scheduler.ts';
@@ -82,6 +83,7 @@ export class RaftLoop {
   readonly packer: Packer;
   readonly packScheduler: PackScheduler;
   readonly building: Building;
+  readonly copyGuard: CopyGuard;
   /** null: this replica has no snapshots, and its log is never compacted. */
   readonly snapshots: SnapshotCoordinator | null;
   /** The highest commit index that a leader has announced; for progress reports only. */
@@ -108,6 +110,12 @@ export class RaftLoop {
     this.#options = options;
     this.#core = core;
     this.building = new Building({ core, log, state, clock });
+    this.copyGuard = new CopyGuard({
+      core,
+      self: log.identity.nodeId,
+      linkOf: (peer) => transport.linkOf(peer),
+      trust: options.replica.trust,
+    });
     const yielding = new ReplicaYielding(core, options.replica);
     this.#rebuilder = this.#createRebuilder(yielding);
     this.snapshots = this.#createSnapshotCoordinator();
@@ -266,6 +274,7 @@ export class RaftLoop {
       this.#persistRunner.write(effect, bytes, this.#core.commitIndex);
     }
     for (const effect of effects) this.#run(effect, bytes);
+    this.copyGuard.afterStep();
     if (input.kind !== 'tick') return;
     this.#lastIndexAtTick = this.#core.lastIndex;
     this.#applyLoop.release();
@@ -396,6 +405,7 @@ export class RaftLoop {
 
   #isAcceptable(from: NodeId, message: Message, { received }: CycleBytes): boolean {
     const { onEvent } = this.#options.replica;
+    if (!this.copyGuard.admits(message)) return false;
     if (message.kind === 'installSnapshot') {
       if (this.snapshots?.accepts(message) === true) return true;
       // The snapshot was staged by an earlier process, or not at all: the leader will offer it again.

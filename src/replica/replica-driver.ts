@@ -166,12 +166,8 @@ export class ReplicaDriver implements RunningReplica {
     const { transport, log, state } = this.#options;
     const install = this.#raftLoop.snapshots?.install ?? null;
     const linkOf = (peer: NodeId) => transport.linkOf(peer);
-    const [core, { isRemoved }, { building }] = [
-      this.#core.status(),
-      this.#removal,
-      this.#raftLoop,
-    ];
-    return replicaStatus({ core, log, state, install, linkOf, isRemoved, building });
+    const [core, { isRemoved }] = [this.#core.status(), this.#removal];
+    return replicaStatus({ core, log, state, install, linkOf, isRemoved, loop: this.#raftLoop });
   }
 
   tasks(): readonly TaskProgress[] {

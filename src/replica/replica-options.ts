@@ -9,6 +9,7 @@ import type { CommitLog } from '../store/log/commit-log.ts';
 import type { DerivedState } from '../store/state/derived-state.ts';
 import type { SwitchableState } from '../store/state/switchable-state.ts';
 import type { BackupServiceEvent, BackupSource } from './backup/backup-source.ts';
+import type { DirectoryTrust } from './copy-guard.ts';
 import type { PeerCounters, PeerTransport } from './peers/peer-transport.ts';
 import type { LiveRepair, LiveRepairEvent } from './repair/live-repair.ts';
 import type { RepairClient } from './repair/repair-client.ts';
@@ -52,6 +53,8 @@ export interface ReplicaOptions {
   readonly snapshots?: SnapshotParts;
   /** The replica closes the client. Without one, damage is not repaired from other members. */
   readonly repairClient?: RepairClient;
+  /** Default: the directory is no copy. */
+  readonly trust?: DirectoryTrust;
   /** Default: long work never gives way to other brokers. */
   readonly mustYield?: MustYield;
   readonly clock: Clock;

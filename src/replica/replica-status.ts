@@ -5,9 +5,9 @@ import { SEGMENT_HEADER_SIZE_BYTES } from '../raft/entry.ts';
 import { standsBy } from '../raft/standbys.ts';
 import type { CommitLog } from '../store/log/commit-log.ts';
 import type { DerivedState } from '../store/state/derived-state.ts';
-import type { Building } from './building.ts';
 import { refusalsBy } from './peers/peer-refusals.ts';
 import type { PeerLink } from './peers/peer-transport.ts';
+import type { RaftLoop } from './raft-loop.ts';
 import type { LogExtent, PeerStatus, ReplicaStatus } from './replica.ts';
 import type { LogNeeds } from './snapshot/log-needs.ts';
 import type { InstallStatus } from './snapshot/snapshot-status.ts';
@@ -19,11 +19,12 @@ export interface StatusSources {
   readonly install: InstallStatus | null;
   readonly linkOf: (peer: NodeId) => PeerLink;
   readonly isRemoved: boolean;
-  readonly building: Pick<Building, 'isOwn' | 'isPeer'>;
+  readonly loop: Pick<RaftLoop, 'building' | 'copyGuard'>;
 }
 
 export function replicaStatus(sources: StatusSources): ReplicaStatus {
-  const { core, log, state, install, linkOf, isRemoved, building } = sources;
+  const { core, log, state, install, linkOf, isRemoved, loop } = sources;
+  const awaitedVoters = loop.copyGuard.awaited;
   const { membership } = core;
   const { identity, recovered, base } = log;
   const peers = membership.membership.members.filter(({ nodeId }) => nodeId !== core.self);
@@ -47,7 +48,8 @@ export function replicaStatus(sources: StatusSources): ReplicaStatus {
     logStart: state.logStart,
     keptBytes: core.endOffset - (base.desc?.endOffset ?? 0),
     install,
-    ...(building.isOwn && { isBuilding: true }),
+    ...(loop.building.isOwn && { isBuilding: true }),
+    ...(awaitedVoters.length > 0 && { awaitedVoters }),
     membership,
     isMembershipCommitted: membership.index <= core.commitIndex,
     transferTo: core.transferTo,
@@ -78,7 +80,7 @@ export function logExtentOf(
   return { segments, endOffset, removableBefore: needs?.removableBefore ?? LogIndex(0) };
 }
 
-function peerStatus(nodeId: NodeId, { core, linkOf, building }: StatusSources): PeerStatus {
+function peerStatus(nodeId: NodeId, { core, linkOf, loop }: StatusSources): PeerStatus {
   const { connected, isReachable, bootId, addresses } = linkOf(nodeId);
   const progress = core.peers.find((peer) => peer.nodeId === nodeId);
   return {
@@ -92,6 +94,6 @@ function peerStatus(nodeId: NodeId, { core, linkOf, building }: StatusSources): 
     ...(progress?.matchEndOffset !== undefined && { matchEndOffset: progress.matchEndOffset }),
     isActive: progress?.isActive ?? null,
     isDiskStalled: progress?.isDiskStalled ?? false,
-    ...(progress !== undefined && building.isPeer(nodeId) && { isBuilding: true }),
+    ...(progress !== undefined && loop.building.isPeer(nodeId) && { isBuilding: true }),
   };
 }

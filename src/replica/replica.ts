@@ -150,6 +150,8 @@ export interface ReplicaStatus {
   readonly install: InstallReport | null;
   /** The node's derived state is far behind its log: it counts as a copy, but cannot lead or serve (building.ts). */
   readonly isBuilding?: true;
+  /** The directory is a copy, and the node does not vote before it has met these voters or caught up (copy-guard.ts). */
+  readonly awaitedVoters?: readonly NodeId[];
   readonly peers: readonly PeerStatus[];
   /** Members that refuse this node. It exits if they are a majority (peers/peer-refusals.ts). */
   readonly refusedBy: readonly PeerRefusalStatus[];

@@ -164,7 +164,9 @@ test('two nodes on loopback meet, learn addresses and exchange messages in order
   const ta = a.start(members);
   b.start(members);
   await waitFor('both streams are up', () => isUp(a, n2) && isUp(b, n1));
-  assert.deepEqual(ta.linkOf(n2), {
+  const { claim, ...link } = ta.linkOf(n2);
+  assert.deepEqual(claim?.last, { term: 0, index: 0 });
+  assert.deepEqual(link, {
     storeUuid: 'store-n2',
     bootId: '0000000000000001',
     refusal: null,

@@ -80,6 +80,8 @@ export class ReplicaGroup {
   readonly kvs = new Map<NodeId, MemoryKvStore>();
   /** Of snapshots; the log has a store of its own. */
   readonly disks = new Map<NodeId, MemoryDisk>();
+  /** The nodes whose stores count as copies. */
+  readonly copies = new Set<NodeId>();
   readonly running = new Map<NodeId, RunningNode>();
   readonly #options: GroupOptions;
 
@@ -159,7 +161,14 @@ export class ReplicaGroup {
       onEvent: (event) => node.peerEvents.push(event),
       onFatal,
     });
+    const { copies } = this;
     const replica = await startReplica({
+      trust: {
+        get isCopy() {
+          return copies.has(nodeId);
+        },
+        onCaughtUp: () => void copies.delete(nodeId),
+      },
       identity: log.identity,
       members,
       addresses,

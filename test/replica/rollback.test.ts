@@ -273,3 +273,63 @@ test('a node that joins later knows from the log which stores are meant, without
   await group.stop(victim!);
   await group.stopAll();
 });
+
+/** The leader's image is taken, a follower stops, three messages are sent, and the image starts with that follower. */
+async function afterLeaderImage(isNoticed: boolean) {
+  const { group, followers } = await startedGroup();
+  const [behind, holder] = followers as [NodeId, NodeId];
+  const { nodeId: copied } = await group.leader();
+  const image = imageOf(group, copied);
+  await group.kill(behind);
+  await send(group, 3);
+  await group.allApplied();
+  await group.stop(holder);
+  if (isNoticed) group.copies.add(copied);
+  await restore(group, copied, image);
+  await group.start(behind);
+  return { group, copied, behind, holder };
+}
+
+test('a copy elects nobody until it has met every voter, and votes again once it has caught up', async () => {
+  const { group, copied, holder } = await afterLeaderImage(true);
+  await group.pass(10_000);
+  assert.equal(group.serving, null);
+  assert.deepEqual(group.node(copied).replica.status().awaitedVoters, [holder]);
+  await group.start(holder);
+  assert.equal((await group.leader()).nodeId, holder);
+  await group.allApplied();
+  await group.stop(holder);
+  assert.equal(nextOffset(await group.leader()), 3);
+  await group.stopAll();
+});
+
+test('copies of all directories elect the longest log, whichever asks first', async () => {
+  for (const seed of [1, 2, 3, 4]) {
+    const group = await ReplicaGroup.started({ seed });
+    await group.createTopic();
+    const { nodeId: leader } = await group.leader();
+    await group.stop(group.nodeIds.find((each) => each !== leader)!);
+    await send(group, 3);
+    await group.stopAll();
+    for (const nodeId of group.nodeIds) group.copies.add(nodeId);
+    for (const nodeId of group.nodeIds) await group.start(nodeId);
+    assert.equal(nextOffset(await group.leader()), 3);
+    await group.until('all have caught up', () => group.copies.size === 0);
+    await group.stopAll();
+  }
+});
+
+test('a copy of a sole voter leads, and one beside an idle leader is trusted without a new entry', async () => {
+  for (const size of [1, 3]) {
+    const group = await ReplicaGroup.started({ size });
+    await group.createTopic();
+    await group.pinned();
+    const { nodeId: leader } = await group.leader();
+    const moved = group.nodeIds.find((each) => each !== leader) ?? leader;
+    await group.stop(moved);
+    group.copies.add(moved);
+    await group.start(moved);
+    await group.until('it is trusted', () => group.copies.size === 0);
+    await group.stopAll();
+  }
+});

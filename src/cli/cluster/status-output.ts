@@ -214,6 +214,10 @@ function historyLines({ nodes }: GroupStatus, columns: number): readonly string[
   const paused = newest?.paused === undefined ? [] : [`${newest.paused}, until: mq-raft resume`];
   return [
     ...[...conflicts].flatMap((text) => labelled('  name', text, HISTORY_LABEL_AT, columns)),
+    // Not wrapped, because it ends with a command.
+    ...reports.flatMap(({ nodeId, abstention }) =>
+      abstention === undefined ? [] : `  ${nodeId}: ${printable(abstention)}`,
+    ),
     ...paused.flatMap((text) => labelled('  paused', text, HISTORY_LABEL_AT, columns)),
   ];
 }
@@ -360,6 +364,7 @@ function nodeJson(node: MemberStatus, leader: NodeReport | null): object {
     security: report.security ?? null,
     paused: report.paused ?? null,
     nameConflict: report.nameConflict ?? null,
+    ...(report.abstention !== undefined && { abstention: report.abstention }),
     certificate: report.certificate ? { expiresAt: isoTime(report.certificate) } : null,
   };
 }

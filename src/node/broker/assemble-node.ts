@@ -17,6 +17,7 @@ import { awaitsCatalogue } from '../../store/state/features/catalogue/tables.ts'
 import { rosterOf } from '../../store/state/features/placement/histories.ts';
 import { revokedFingerprints } from '../../store/state/features/settings/certificates.ts';
 import { VERSION } from '../process/version.ts';
+import { abstentionOf } from './abstention.ts';
 import { logRegistrationEvent } from './logging/broker-logging.ts';
 import {
   logCapacityRefusal,
@@ -41,6 +42,7 @@ export function assembleNode(ports: NodePorts) {
   const report = () => ({
     ...ports.machine.integrity.report(),
     nameConflict: nameConflict(),
+    abstention: abstentionOf(replica.status(), options.directory),
     exposure: exposureOf(options, security),
     security: security.report(),
     location: options.location,

@@ -21,7 +21,7 @@ import {
   type GrpcPeerTransport,
 } from '../../replica/peers/grpc-peer-transport.ts';
 import { createRepairClient } from '../../replica/repair/repair-client.ts';
-import type { RunningReplica } from '../../replica/replica-options.ts';
+import type { ReplicaOptions, RunningReplica } from '../../replica/replica-options.ts';
 import { createSnapshotClient } from '../../replica/snapshot/snapshot-client.ts';
 import { startReplica } from '../../replica/start-replica.ts';
 import type { MustYield } from '../../replica/yielding.ts';
@@ -60,6 +60,7 @@ import { exposureOf, logExposure, openNodeAccess } from './security/node-access.
 import { keepRequirement, openSecurity } from './security/open-security.ts';
 import { startServing } from './serving.ts';
 import { StartStage } from './start-stage.ts';
+import { CopyMark } from './storage/copy-mark.ts';
 import { type DiskCare, startDiskCare } from './storage/disk-health.ts';
 import { requireNoDivergence } from './storage/divergence-note.ts';
 import { repairFirst } from './storage/repair-stage.ts';
@@ -116,7 +117,9 @@ export async function runBroker(): Promise<void> {
   const transport = openTransport(options, log, tools);
   const onFatal = (error: Error): void =>
     endWith(markIfSuperseded(error, options.directory), logger, () => stop());
-  const replica = await startReplicaOf(options, log, transport, onFatal, tools);
+  const { directory } = options;
+  const trust = await CopyMark.open({ disk: new NodeDisk(), directory, clock, logger });
+  const replica = await startReplicaOf(options, { log, transport, trust, onFatal }, tools);
   stage.tasks.follow(() => replica.tasks());
   logRoles(logger, replica);
   security.follow(replica);
@@ -136,7 +139,7 @@ export async function runBroker(): Promise<void> {
   stop = () => {
     starting.abort();
     gate.pacer.close();
-    return serving.stop().then(() => access.close());
+    return Promise.all([trust.close(), serving.stop()]).then(() => access.close());
   };
   const { nodeId, grpc, raft, http, advertised } = options;
   const listening = { grpc, raft, http, remoting: serving.remotingAddress };
@@ -223,9 +226,7 @@ function openTransport(
 
 async function startReplicaOf(
   options: BrokerOptions,
-  log: CommitLog,
-  transport: GrpcPeerTransport,
-  onFatal: (error: Error) => void,
+  parts: Pick<ReplicaOptions, 'log' | 'transport' | 'trust' | 'onFatal'>,
   { clock, logger, care, tasks, mustYield }: Tools,
 ): Promise<RunningReplica> {
   const { clusterId, groupId, nodeId, directory } = options;
@@ -234,7 +235,7 @@ async function startReplicaOf(
     directory: care.derivedDirectory,
     disk,
     clock,
-    durableIndexMax: log.lastIndex,
+    durableIndexMax: parts.log.lastIndex,
     onEvent: (event) => onDerivedEvent(logger, event),
     roomWait: care.roomWait,
   };
@@ -249,9 +250,8 @@ async function startReplicaOf(
     identity: { clusterId, groupId, nodeId },
     members: options.members,
     addresses: options.advertised,
-    log,
+    ...parts,
     state,
-    transport,
     snapshots: {
       files,
       home,
@@ -264,7 +264,6 @@ async function startReplicaOf(
     repairClient: createRepairClient(),
     mustYield,
     version: VERSION,
-    onFatal,
     onEvent: (event) => logReplicaEvent(logger, event),
     onStartProgress: tasks.note,
   });

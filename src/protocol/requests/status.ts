@@ -184,6 +184,8 @@ const node = {
   /** What waits for `mq-raft resume`, in words; absent: nothing. */
   paused: field(36, optional(text)),
   pausedReason: field(37, failureReason),
+  /** Why the node takes no part in elections, and what to do; absent if it does. */
+  abstention: field(38, optional(text)),
   tasks: field(40, taskReports),
   /** Absent if nothing about sites is set. */
   sites: field(50, optional(message(sitesReport))),

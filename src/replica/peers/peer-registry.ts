@@ -83,6 +83,7 @@ export class PeerRegistry<Link extends BookedLink> {
       bootId: connected ? this.#bootIdOf(peer) : null,
       addresses: seen?.addresses ?? null,
       storeUuid: seen?.storeUuid ?? null,
+      claim: seen ?? undefined,
       refusal: link?.refusal ?? null,
     };
   }

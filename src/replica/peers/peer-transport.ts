@@ -8,6 +8,7 @@ import type { NodeId } from '../../base/units.ts';
 import type { ReceivedEntry } from '../../protocol/nodes/peer-codec.ts';
 import type { LoggedMembership } from '../../raft/membership.ts';
 import type { Message } from '../../raft/messages.ts';
+import type { DurableClaim } from '../../store/log/commit-log.ts';
 import type { RememberedPeer } from '../../store/log/remembered-peer.ts';
 import type { NodeAddresses } from '../replica.ts';
 import type { RefusalCode } from './refusals.ts';
@@ -53,6 +54,8 @@ export interface PeerLink {
   readonly addresses: NodeAddresses | null;
   /** The store with which the peer was last trusted; null if it was never met. */
   readonly storeUuid: string | null;
+  /** Its term and the end of its log at that time; absent if it was not met since this node started. */
+  readonly claim?: DurableClaim | undefined;
   /** The peer's last refusal of us; null once it welcomes us. */
   readonly refusal: PeerRefusal | null;
 }

@@ -38,6 +38,10 @@ export class LogPaths {
   get superseded(): string {
     return `${this.directory}/SUPERSEDED`;
   }
+  /** Holds its own inode number and birth time, which a copy does not keep. */
+  get inode(): string {
+    return `${this.directory}/inode`;
+  }
   get data(): string {
     const suffix = this.generation === 0 ? '' : `-${this.generation}`;
     return `${this.directory}/data${suffix}`;

@@ -33,6 +33,7 @@ export interface IntegrityReport {
   readonly exposure?: Worded | undefined;
   readonly security?: SecurityReport;
   readonly nameConflict?: NameConflict | undefined;
+  readonly abstention?: string | undefined;
   readonly location?: Location;
   readonly tasks?: readonly TaskReport[];
   readonly machine?: NodeReport['machine'];
@@ -60,7 +61,7 @@ export function nodeReport(
   standby: StandbyReport | null = null,
 ): NodeReport {
   const { scrub, repair, checkpoints, certificate = null, tasks = [] } = integrity;
-  const { exposure, security, nameConflict, machine } = integrity;
+  const { exposure, security, nameConflict, abstention, machine } = integrity;
   const { peers, firstIndex, keptBytes, install, ...own } = replica.status();
   const paused = pausesOf(replica, replica.status());
   const sites = sitesReportOf(replica.status(), integrity.location ?? {});
@@ -98,6 +99,7 @@ export function nodeReport(
     certificate,
     transactions: transactionCounts(replica),
     ...(nameConflict !== undefined && { nameConflict }),
+    ...(abstention !== undefined && { abstention }),
     ...(paused.length > 0 && {
       paused: pausedPhrase(paused).message,
       ...withReason(pausedPhrase(paused), 'pausedReason'),
