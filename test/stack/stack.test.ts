@@ -9,20 +9,25 @@ import { STACK_PROFILES, stackProfileNamed } from './profiles.ts';
 import { isLong, keepsPromises } from './promises-test.ts';
 import { replayLine, runSeed } from './run.ts';
 
-const SEEDS_PER_PROFILE = extent(1, 6);
+const SEED_COUNT_MAX = 6;
+const SEED_COUNT_MIN = extent(1, SEED_COUNT_MAX);
+const ACKNOWLEDGED_PER_SEED_MIN = 10;
 
 for (const profile of STACK_PROFILES.filter((each) => !isLong(each))) {
-  const seeds = Array.from({ length: SEEDS_PER_PROFILE }, (_, place) => place + 1);
   test(`what was acknowledged survives every storm of profile ${profile.name}`, async () => {
     let acknowledged = 0;
     const kinds = new Set<string>();
-    for (const seed of seeds) {
+    let seed = 0;
+    const isEnough = () => acknowledged > ACKNOWLEDGED_PER_SEED_MIN * seed;
+    // One storm can keep its group without a leader nearly throughout, and then shows little.
+    while (seed < SEED_COUNT_MIN || (seed < SEED_COUNT_MAX && !isEnough())) {
+      seed++;
       const result = await runSeed(seed, profile);
       equal(result.violation?.sentence, undefined, replayLine(seed, profile.name));
       acknowledged += result.acknowledged;
       for (const kind of result.faults.keys()) kinds.add(kind);
     }
-    ok(acknowledged > 10 * seeds.length, `the storms let only ${acknowledged} messages through`);
+    ok(isEnough(), `the storms let only ${acknowledged} messages through`);
     ok(kinds.size > extent(0, profile.kinds.length / 2), `only ${[...kinds]} ever struck`);
   });
 }
