@@ -393,7 +393,7 @@ export function wordedValueProblem(key: SettingKey, value: unknown): Worded | nu
   return value > line.max ? worded('mustBeAtMost', { max: line.max }) : null;
 }
 
-/** Of differing values, the one that keeps or accepts the most. Requires at least one. */
+/** The value that keeps or accepts the most. Requires at least one. */
 export function mostGenerous(key: SettingKey, texts: readonly string[]): string {
   const line = declarationOf(key);
   const rankOf = (text: string): number => {

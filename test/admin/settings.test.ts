@@ -1,7 +1,9 @@
 /** A restored broker group whose backup has no settings. */
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { NodeId } from '../../src/base/units.ts';
+import { LogIndex, NodeId } from '../../src/base/units.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
+import { pauseOperation } from '../../src/store/state/tables/admin/admin-table.ts';
 import { AdminGroup } from './admin-group.ts';
 
 const keeping = (hours: number) => ({
@@ -17,6 +19,21 @@ test('the plan of `resume` names the retention that will apply, even if all memb
     for (const nodeId of nodeIds) facts.set(nodeId, keeping(72));
   });
   t.after(() => admins.stopAll());
+  const line = {
+    atMs: 0,
+    actor: 'restore',
+    action: 'pause',
+    phase: 'done',
+    planHash: '',
+    details: '',
+  };
+  const pause = encodeCommandRecord({
+    kind: 'admin',
+    line: { ...line, configIndex: LogIndex(0) },
+    deed: pauseOperation('deletion', true),
+  });
+  const { replica } = await admins.group.leader();
+  await admins.group.outcomeOf(replica.propose({ records: pause, messageRecordAt: [] }));
   const named = async () => {
     const planned = await admins.ask({ kind: 'resume', keepsMessages: false }, { dryRun: true });
     ok(planned.kind === 'planned');

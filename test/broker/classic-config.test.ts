@@ -98,7 +98,7 @@ test('one unknown key or wrong value leaves all settings as they were', async (t
 test('a shorter retention is refused while it would delete what a group has not consumed', async (t) => {
   const scene = await openScene(t, { ownSettings: { 'retention-hours': 2_160 } });
   const client = await (await openPort(t, scene, {})).connect();
-  await scene.set({ queueCount: 1 });
+  await scene.set({ queueCount: 1, keepsUnconsumed: false });
   await scene.sendEach('a', 'b', 'c', 'd');
   const acknowledge = async (batchSize: number) =>
     scene.ack(...(await scene.receive({ batchSize })).map(({ handle }) => handle));

@@ -130,14 +130,14 @@ test('the answer to a send names queue, offset and place; a one-way send has non
   equal(first.fields.get('msgId')?.endsWith(place), true);
 });
 
-test('a message that is sent again after its connection broke is stored once', async (t) => {
+test('a message that is sent again after an OK on a connection that broke is stored again', async (t) => {
   const { client, connect } = await start(t);
   const first = await sent(client, 'a');
   await client.hangUp();
   const other = await connect();
   const again = await sent(other, 'a');
-  equal(again.fields.get('msgId'), first.fields.get('msgId'));
-  deepEqual(bodiesIn(await pull(other, 0)), ['a']);
+  notEqual(again.fields.get('msgId'), first.fields.get('msgId'));
+  deepEqual(bodiesIn(await pull(other, 0)), ['a', 'a']);
 });
 
 test('the ends of a queue: nothing new, moved back, passed over', async (t) => {

@@ -9,9 +9,9 @@ import {
 } from '@opentelemetry/sdk-trace-node';
 import { MessageSpans } from '../../src/broker/front/opentelemetry/message-spans.ts';
 import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
-import { REQUEST_CODE as REQUEST } from '../../src/protocol/remoting/codes.ts';
+import { REQUEST_CODE as REQUEST, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { aMessage, aPoll, receiveMessages, send } from '../grpc/requests.ts';
-import { ManualClock } from '../memory/manual-clock.ts';
+import { ManualClock, settled } from '../memory/manual-clock.ts';
 import { classicPull, classicSend, openBothPorts } from './both-ports.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
@@ -98,14 +98,20 @@ test('the context of a gRPC producer reaches pulling consumers, also as a retry 
 
 test('a retry under a new span is still a duplicate', async (t) => {
   const { classic, fixture } = await open(t);
-  await classicSend(classic, { UNIQ_KEY: 'A', traceparent });
-  await classic.hangUp();
+  const { clock, replica } = fixture;
+  replica.commitMode = 'held';
+  const failing = classicSend(classic, { UNIQ_KEY: 'A', traceparent });
+  while (replica.openCount === 0) await settled();
+  await clock.advanceSettling(3_000);
+  replica.commitMode = 'auto';
+  replica.commitOpen();
+  equal((await failing).code, RESPONSE_CODE.serviceNotAvailable);
   const retry = { UNIQ_KEY: 'A', traceparent: traceparent.replace('cd', 'ef') };
   await classicSend(await fixture.connect(), retry);
   equal(fixture.replica.state.queueRange(TOPIC, 0).next, 1);
   deepEqual(
     exporter.getFinishedSpans().map(({ attributes }) => attributes['mqraft.duplicate']),
-    [false, true],
+    [undefined, true],
   );
 });
 

@@ -7,7 +7,7 @@ import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import { CodecError } from '../../src/protocol/schema.ts';
 import { fixture, hex, knownPart } from './fixtures.ts';
 import { RELEASES } from './releases.ts';
-import { RETIRED_FIELDS, RETIRED_KINDS } from './retired-requests.ts';
+import { RETIRED_FIELDS, RETIRED_IN_ANSWERS, RETIRED_KINDS } from './retired-requests.ts';
 
 /** The samples have plain numbers where the codecs want units. */
 interface PlainCodec {
@@ -63,8 +63,13 @@ for (const release of RELEASES.filter(({ level }) => level >= SERVED_LEVEL_MIN))
             continue;
           }
           const read = decode();
+          const retired = RETIRED_IN_ANSWERS[reply.response.kind];
+          for (const [outer, name] of retired ?? [])
+            Reflect.deleteProperty(Object(reply.response[outer]), name);
           deepEqual(knownPart(read, reply), reply);
-          equal(hex(codec.encodeReply(read)), bytes[i], JSON.stringify(reply));
+          const written = codec.encodeReply(read);
+          if (retired === undefined) equal(hex(written), bytes[i], JSON.stringify(reply));
+          else deepEqual(codec.decodeReply(written), read);
         }
       });
     }

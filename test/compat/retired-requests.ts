@@ -9,6 +9,18 @@ export const RETIRED_KINDS: readonly string[] = [
   'retryRedelivered',
 ];
 
+/** By kind of answer: a field, and the field of that. */
+export const RETIRED_IN_ANSWERS: Readonly<Record<string, readonly (readonly [string, string])[]>> =
+  {
+    failOverStanding: [['standing', 'unrecorded']],
+    planned: [['plan', 'settingsCheck']],
+    refused: [['plan', 'settingsCheck']],
+    changed: [
+      ['plan', 'settingsCheck'],
+      ['ticket', 'settings'],
+    ],
+  };
+
 /** By kind of request. */
 export const RETIRED_FIELDS: Readonly<Record<string, readonly string[]>> = {
   receive: ['relay'],

@@ -37,10 +37,17 @@ test('status shows the tasks of a starting node and of a running one', async () 
   const pace = { perSecond: 1, remainingMs: 40_000 };
   const scan = { kind: 'log-scan', unit: 'bytes', done: 1024, total: 2048, ...pace };
   const copy = { kind: 'catch-up', unit: 'entries', done: 5, total: 50, ...pace };
+  const reason = { code: 'starting', values: {} };
   const terminal = new MemoryTerminal((_, address) => {
     if (address === 'n1:raft') return reportOf(address);
     if (address === 'n3:raft')
-      return { kind: 'failure', code: 'busy', message: 'Starting, log-scan', tasks: [scan] };
+      return {
+        kind: 'failure',
+        code: 'busy',
+        message: 'Starting, log-scan',
+        reason,
+        tasks: [scan],
+      };
     return answered({ kind: 'status', status: aNodeReport('n2', { tasks: [copy] }) });
   });
   equal(await terminal.run('status'), 0);

@@ -53,7 +53,8 @@ const MEANINGS: Readonly<Record<keyof typeof EXIT_CODE, string>> = {
   joinRefused:
     'the broker group refused its join: the token, the address or the directory is wrong',
   addressInUse: 'it cannot listen on one of its addresses',
-  programTooOld: 'a newer mq-raft wrote its log or state: start that one, nothing is damaged',
+  programTooOld:
+    'a newer mq-raft wrote its data, or a running member is too old; nothing is damaged',
   superseded:
     'its broker group has failed over without it, or is lost: keep the directory for `site reconcile`',
   diskDistrusted:

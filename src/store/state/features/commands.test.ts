@@ -68,7 +68,7 @@ test('a command of a later program is no damage', () => {
   const cases: readonly (readonly [string, Buffer, RegExp])[] = [
     ['an unknown command', commandRecord('ba0300'), /command 55 .*requires a newer mq-raft/],
     ['an unknown field', commandRecord('12067a046e616d65'), /a field .*requires a newer mq-raft/],
-    ['a higher level', commandRecord('12050a03706179', 7), /feature level 7/],
+    ['a higher level', commandRecord('12050a03706179', 99), /feature level 99/],
   ];
   for (const [what, record, message] of cases) {
     assert.throws(

@@ -61,6 +61,7 @@ function otherChecks(
     case 'drain':
       return drainChecks(change.nodeId, view);
     case 'undrain':
+      return [];
     case 'resume':
       return unrecordedRetentionChecks(view);
     case 'snapshot':
