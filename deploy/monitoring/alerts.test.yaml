@@ -68,6 +68,40 @@ tests:
               summary: Broker group g has no leader, so nobody can send or receive
               description: "`mq-raft status` names the nodes that are missing."
 
+  - name: a backlog is reported days before it fills the disk, and only where it will
+    interval: 1m
+    input_series:
+      - series: mqraft_large_backlog_messages{instance="n1",consumer_group="audit",topic="payments"}
+        values: "50000x60"
+      - series: mqraft_held_log_bytes{instance="n1",consumer_group="audit",topic="payments"}
+        values: "1000x60"
+      - series: mqraft_held_log_bytes{instance="n2",consumer_group="audit",topic="payments"}
+        values: "1000x60"
+      - series: mqraft_disk_free_bytes{instance="n1"}
+        values: "4000-1x60"
+      - series: mqraft_disk_free_bytes{instance="n2"}
+        values: "9000-1x60"
+      - series: mqraft_disk_reserve_bytes{instance="n1"}
+        values: "100x60"
+      - series: mqraft_disk_reserve_bytes{instance="n2"}
+        values: "100x60"
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: MqRaftLargeBacklog
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1, consumer_group: audit, topic: payments }
+            exp_annotations:
+              summary: The backlog of group audit in payments will keep the log from shrinking
+              description: "Run its consumers, or end its subscription with `mq-raft group unsubscribe`. A full disk refuses sends."
+      - { eval_time: 50m, alertname: MqRaftDiskFillsUp }
+      - eval_time: 50m
+        alertname: MqRaftBacklogFillsDisk
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1, consumer_group: audit, topic: payments }
+            exp_annotations:
+              summary: The backlog of group audit in payments fills the disk of n1 within three days
+              description: "`mq-raft check` names the way out. A full disk refuses sends to all topics."
+
   - name: a consumer group that stands still, and dead letters
     interval: 15s
     input_series:

@@ -155,6 +155,22 @@ groups:
         annotations:
           summary: Group {{ $labels.consumer_group }} has {{ $value }} unconsumed message(s) in {{ $labels.topic }} that expire within a day
           description: "`mq-raft check` says when. `mq-raft topic set {{ $labels.topic }} --keep-unconsumed` keeps them."
+      - alert: MqRaftLargeBacklog
+        expr: mqraft_large_backlog_messages > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The backlog of group {{ $labels.consumer_group }} in {{ $labels.topic }} will keep the log from shrinking
+          description: "Run its consumers, or end its subscription with `mq-raft group unsubscribe`. A full disk refuses sends."
+      - alert: MqRaftBacklogFillsDisk
+        expr: |
+          mqraft_held_log_bytes > 0
+            and on (instance) predict_linear(mqraft_disk_free_bytes[6h], 3 * 86400) < mqraft_disk_reserve_bytes
+        for: 30m
+        labels: { severity: critical }
+        annotations:
+          summary: The backlog of group {{ $labels.consumer_group }} in {{ $labels.topic }} fills the disk of {{ $labels.instance }} within three days
+          description: "`mq-raft check` names the way out. A full disk refuses sends to all topics."
       - alert: MqRaftLogHeld
         expr: mqraft_held_log_bytes > 0
         for: 15m

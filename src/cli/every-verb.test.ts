@@ -312,6 +312,12 @@ const ROWS: Readonly<Record<string, Row>> = {
     kind: 'groupDeleted',
     leaderless: OUTCOME_UNKNOWN,
   },
+  'group unsubscribe': {
+    args: ['billing', '--topic', 'orders', '--yes'],
+    table: /^consumer group billing unsubscribed from topic orders,\ndiscarding 7 messages/,
+    kind: 'groupUnsubscribed',
+    leaderless: OUTCOME_UNKNOWN,
+  },
   'group prune': {
     args: ['--unused-for', '30d', '--yes'],
     table: /^1 group deleted, giving up a backlog of 7 messages$/m,

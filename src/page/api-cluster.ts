@@ -7,6 +7,10 @@ import type { AccessRuleDescription } from '../protocol/requests/access.ts';
 import type { WithIds } from '../protocol/requests/item-ids.ts';
 import type { ListedClient } from '../protocol/requests/page-activity.ts';
 import type { SettingDescription, SettingPlan } from '../protocol/requests/settings.ts';
+import type {
+  GroupUnsubscribeRequest,
+  UnsubscribedPart,
+} from '../protocol/requests/unsubscribe.ts';
 import type { TopicSettings } from '../protocol/topic-settings.ts';
 
 /** Numbers are strings, because they are URL parameters. */
@@ -88,6 +92,10 @@ export interface ClusterChanges {
   settingSet: {
     asks: { readonly key: string; readonly value: string; readonly isDryRun: boolean };
     answer: Confirmed & { readonly plans: readonly SettingPlan[] };
+  };
+  groupUnsubscribe: {
+    asks: Omit<GroupUnsubscribeRequest, 'kind' | 'actor'>;
+    answer: Pick<GroupUnsubscribeRequest, 'ids'> & { readonly parts: readonly UnsubscribedPart[] };
   };
   groupPause: { asks: { readonly group: string; readonly isPaused: boolean }; answer: Confirmed };
   userAdd: { asks: OfUser & { readonly isSuper: boolean }; answer: Secret };

@@ -101,4 +101,6 @@ export const LEVEL_OF = {
   deviceClient: 7,
   /** Retention keeps what consumer groups are owed, and carries a small remainder forward (ADR-35). */
   keepOwed: 7,
+  /** An operator can end a consumer group's subscription to one topic. */
+  unsubscribe: 7,
 } as const;

@@ -38,12 +38,23 @@ export function holderPhrase(each: Holder): Worded {
   });
 }
 
-export function wayOutPhrase({ group, of, topic }: Backlog): Worded {
+export function droppedPhrase(each: Holder): Worded {
+  const topic = topicOfLiteHome(each.topic) ?? each.topic;
+  return worded('topicDropped', { group: each.group, topic, amount: amountPhrase(each) });
+}
+
+export function wayOutPhrase({
+  group,
+  isDropped,
+  of,
+  topic,
+}: Backlog & Pick<Holder, 'isDropped'>): Worded {
   const parent = topicOfLiteHome(topic);
   const [groupWord, topicWord] = [argumentOf(group), argumentOf(parent ?? topic)];
   const purge = verbatim(`\`mq-raft topic purge ${topicWord}\``);
   if (group === '') return worded('startConsumerOrPurge', { purge });
-  if (parent !== null) return worded('consumeOrPurge', { purge });
+  if (isDropped) return worded('endSubscription', { group: groupWord, topic: topicWord });
+  if (parent !== null) return worded('consumeOrExpire', { purge, topic: topicWord });
   if (of === 'deadLetters') return worded('replayOrPurge', { group: groupWord, purge });
   return worded('consumeOrSkip', { group: groupWord, topic: topicWord });
 }

@@ -224,7 +224,7 @@ test('rules, users and quotas are changed and removed', async (t) => {
 test('every new change needs the token and the same site, and refuses odd values', async (t) => {
   const { raw } = await openPage(t);
   const names =
-    'topicCreate topicKeep groupPause send userAdd userRotate userSet userDelete ruleAdd ruleRemove quotaSet';
+    'topicCreate topicKeep groupPause groupUnsubscribe send userAdd userRotate userSet userDelete ruleAdd ruleRemove quotaSet';
   for (const name of names.split(' ')) {
     const statuses = [{ [TOKEN_HEADER]: '' }, { origin: 'http://shop.example' }, {}].map(
       async (headers) => (await raw(name, posted({ user: 7 }, headers))).status,

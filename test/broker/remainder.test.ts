@@ -2,6 +2,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
+import type { MessageFindRequest } from '../../src/broker/common/broker-api.ts';
 import { RETENTION } from '../../src/broker/common/limits/retention.ts';
 import { findMessageAt } from '../../src/broker/group/core/messages/message-reader.ts';
 import {
@@ -296,4 +297,20 @@ test('commands show carried messages, and a shorter retention plans no loss of t
   const plan = await said('cluster settings set retention-hours 1 --dry-run');
   match(plan, /topic unread: /);
   equal(plan.includes(TOPIC), false);
+});
+
+test('a carried message is found by its id, its key and its time', async (t) => {
+  const { age, receive, send, serve } = await open(t);
+  await receive();
+  await send({ messageId: 'old', keys: ['order-7'] }, { messageId: 'other', keys: ['order-8'] });
+  ok(await age());
+  await send({ messageId: 'new', keys: ['order-7'] });
+  const find = async (more: Partial<MessageFindRequest>) => {
+    const request = { kind: 'messageFind', topic: TOPIC, id: '', countMax: 9, ...more } as const;
+    const { messages } = await serve(request, 'messagesFound');
+    return messages.map(({ message }) => message.messageId);
+  };
+  deepEqual(await find({ id: 'order-7' }), ['new', 'old']);
+  deepEqual(await find({ id: 'old' }), ['old']);
+  deepEqual(await find({ fromMs: 1 }), ['new', 'other', 'old']);
 });

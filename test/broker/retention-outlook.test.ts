@@ -1,5 +1,6 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { RETENTION } from '../../src/broker/common/limits/retention.ts';
 import { retentionChecks } from '../../src/broker/group/admin/plan/retention-checks.ts';
 import { MetricsText } from '../../src/node/monitoring/metrics-text.ts';
 import { writeOutlook } from '../../src/node/monitoring/outlook-metrics.ts';
@@ -95,4 +96,20 @@ test('the answer is bounded, and those of broker groups add up', async (t) => {
     (await serve({ kind: 'retentionOutlook', topic: 'other' }, 'retentionOutlook')).expiringCount,
     0,
   );
+});
+
+test('a backlog that is too large to be carried is reported two days before it holds the log', async (t) => {
+  const { carriedCountMax } = RETENTION;
+  Object.assign(RETENTION, { carriedCountMax: 2 });
+  t.after(() => Object.assign(RETENTION, { carriedCountMax }));
+  const { broker, pass, sendEach, warnings } = await open(t);
+  await sendEach('a', 'b');
+  await pass(25 * HOUR_MS);
+  deepEqual(await warnings(), []);
+  await sendEach('c');
+  await pass(0);
+  match((await warnings()).join(), /^consumer group billing holds .+ with 3 messages/);
+  const text = new MetricsText();
+  writeOutlook(text, await broker.outlook.latest(), 9);
+  match(text.toString(), /^mqraft_large_backlog_messages\{.*"billing"\} 3$/m);
 });

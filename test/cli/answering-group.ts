@@ -206,6 +206,10 @@ function brokerAnswer(request: BrokerRequest, address: string): BrokerReply {
     }
     case 'identify':
       return answered({ kind: 'identified', ids: [] });
+    case 'groupUnsubscribe': {
+      const part = { brokerGroup: 'broker-a', messageCount: 7, inFlightCount: 1, storedCount: 9 };
+      return answered({ kind: 'groupUnsubscribed', parts: [part] });
+    }
     case 'groupPrune':
       return answered({ kind: 'groupPruned', existed: true });
     case 'groupPut':

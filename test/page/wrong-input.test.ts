@@ -73,6 +73,7 @@ const CHANGES: { readonly [N in keyof Changes]: Changes[N]['asks'] } = {
   topicPurge: { topic, withDelayed: true, plans: [{ brokerGroup, beforeOffset: 0 }] },
   topicDelete: { topic },
   settingSet: { key: 'topics-max', value: '100', isDryRun: true },
+  groupUnsubscribe: { group, topic, isDryRun: true, confirmed: [] },
   groupPause: { group, isPaused: true },
   userAdd: { user: 'ann', isSuper: false },
   userRotate: { user, keepOldMs: 0 },

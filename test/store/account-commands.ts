@@ -1,6 +1,6 @@
 /** The fields and the commands of the account, for the tests of the codec. */
 import fc from 'fast-check';
-import { LOSS_CAUSES } from '../../src/protocol/requests/account.ts';
+import { COMMAND_CAUSES } from '../../src/protocol/requests/account.ts';
 
 const ABSENT = { nil: undefined };
 const aName = fc.string({ unit: 'grapheme', maxLength: 20 });
@@ -8,7 +8,7 @@ const actor = fc.option(aName, ABSENT);
 
 export const aFlag = fc.constantFrom(true, undefined);
 export const aDeletion = { atMs: fc.option(fc.maxSafeNat(), ABSENT), actor };
-export const aReason = { cause: fc.option(fc.constantFrom(...LOSS_CAUSES), ABSENT), actor };
+export const aReason = { cause: fc.option(fc.constantFrom(...COMMAND_CAUSES), ABSENT), actor };
 
 export const aSentBack = fc.record(
   {

@@ -1,7 +1,7 @@
 /** Generators of the commands that copy the catalogue and place queues, for commands.test.ts. */
 import fc from 'fast-check';
 import { PhysicalOffset } from '../../src/base/units.ts';
-import { LOSS_CAUSES } from '../../src/protocol/requests/account.ts';
+import { COMMAND_CAUSES } from '../../src/protocol/requests/account.ts';
 import { PHASES } from '../../src/protocol/requests/catalogue.ts';
 import type { Command } from '../../src/store/state/features/commands.ts';
 
@@ -48,7 +48,7 @@ export const PLACEMENT_COMMANDS: readonly fc.Arbitrary<Command>[] = [
       fromQueueId: aU32,
       toQueueId: aU32,
       workMax: aU32,
-      cause: fc.constantFrom(...LOSS_CAUSES),
+      cause: fc.constantFrom(...COMMAND_CAUSES),
       atMs: aU64,
       actor: maybe(aName),
     },

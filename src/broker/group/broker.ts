@@ -68,6 +68,7 @@ import { storedVolumes } from './messaging/query/stored-volumes.ts';
 import { withQuotas } from './messaging/quotas/handlers.ts';
 import { RetentionOutlook } from './messaging/retention/outlook.ts';
 import { TopicPurger } from './messaging/retention/topic-purger.ts';
+import { unsubscribeHandlers } from './messaging/retention/unsubscribe.ts';
 import { transactionHandlers } from './messaging/transactions/handlers.ts';
 import { exportHandlers } from './recovery/exports/handlers.ts';
 import { importHandlers } from './recovery/imports/handlers.ts';
@@ -236,6 +237,7 @@ export class Broker {
       ...settingHandlers(this.#context, boundsOf(options)),
       ...certificateHandlers(this.#context),
       ...this.outlook.handlers(),
+      ...unsubscribeHandlers(this.#context, this.#pollers),
       ...activityHandlers(this.#context, { lags, pollers: this.#pollers, diagnostics }),
       status: decided(() => ({ kind: 'status', status: report() }) as const),
     };

@@ -26,6 +26,7 @@ const CAUSES: Readonly<Record<LossCause, string>> = {
   import: 'skipped: imported offset',
   groupDeleted: 'group deleted',
   topicDeleted: 'topic deleted',
+  unsubscribed: 'group unsubscribed',
 };
 
 export function lossesText(

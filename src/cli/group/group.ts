@@ -28,6 +28,7 @@ import {
   withPolicy,
 } from './policy-options.ts';
 import { parseTarget, RESET_HELP, type ResetOptions, reset } from './reset-offset.ts';
+import { addUnsubscribeCommand } from './unsubscribe.ts';
 import {
   addPruneCommand,
   listUnused,
@@ -74,6 +75,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
     .action((name: string, options: DeleteOptions, command: Command) =>
       run(command, (invocation) => deleteGroup(invocation, name, options), 'write'),
     );
+  addUnsubscribeCommand(groupCommand, run);
   addPruneCommand(groupCommand, run);
   groupCommand
     .command('reset-offset')

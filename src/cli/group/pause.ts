@@ -8,8 +8,7 @@ import { groupJson } from './group-policy-output.ts';
 const PAUSE_HELP = `
 Its consumers stay connected, and can acknowledge what they already have. They
 log an error for each refused poll, and continue by themselves after a resume.
-Retention continues during a pause, unless the topic keeps unconsumed
-messages.
+Its messages wait for it, unless the topic lets unconsumed messages expire.
 
 Examples:
   mq-raft group pause billing`;

@@ -162,7 +162,7 @@ async function pruneBatch(
   for (const end of ends) if (end.status === 'rejected') throw end.reason;
 }
 
-async function askAll<R extends BrokerRequest>(
+export async function askAll<R extends BrokerRequest>(
   { client, signal }: Invocation,
   request: R,
 ): Promise<AnswerTo<R>> {

@@ -63,7 +63,7 @@ export function startAdmin(
     security: () => security.report(),
     adminFrom: options.access.adminFrom,
     tasks: { ...nodeTasks(replica, integrity), rejoin: () => rejoin(broker, told) },
-    outlook: () => broker.outlook.latest(),
+    outlook: () => broker.outlook.withDropped(),
     catalogueHealth: () => broker.catalogue.health(),
     standbyReport: () => broker.standbyReport(),
     archiveLag: () => broker.archive.lag(),

@@ -24,6 +24,14 @@ export function writeOutlook(
     samplesOf(expiring, ({ firstAtMs }) => firstAtMs / 1_000),
   );
   text.gauge(
+    'mqraft_large_backlog_messages',
+    'A backlog that has waited a third of the retention time, and is too large to be carried forward after it.',
+    samplesOf(
+      holders.filter(({ isLooming }) => isLooming),
+      ({ messageCount }) => messageCount,
+    ),
+  );
+  text.gauge(
     'mqraft_held_log_bytes',
     'The log from the oldest message on that is past the retention, but kept because it is unconsumed.',
     samplesOf(

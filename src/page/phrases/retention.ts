@@ -23,7 +23,12 @@ export const retentionZh: Readonly<Record<keyof typeof RETENTION, string>> = {
   needsTimelyConsumption: '消息应在保留期内被消费；磁盘写满后发送会被拒绝',
   more: '另有 {count} 项',
   startConsumerOrPurge: '请启动消费者，或丢弃它们：<purge>',
-  consumeOrPurge: '请运行其消费者，或丢弃它们：<purge>',
+  consumeOrExpire:
+    '请运行其消费者，或让空闲的轻量主题过期：`mq-raft topic set {topic} --lite-expiry 7d`，或丢弃它们：<purge>',
+  topicDropped: '组 {group} 在主题 {topic} 中有 <amount>，但其运行中的成员都没有订阅该主题',
+  needsNamedTopics: '消费者组的成员应读取该组订阅过的所有主题',
+  endSubscription:
+    '如果不再需要该主题，请结束订阅：`mq-raft group unsubscribe {group} --topic {topic}`',
   replayOrPurge: '请重放：`mq-raft dlq replay {group} --all`，或丢弃它们：<purge>',
   consumeOrSkip:
     '请运行其消费者，或跳过这些消息：`mq-raft group reset-offset {group} --topic {topic} --to latest`',

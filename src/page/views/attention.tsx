@@ -123,7 +123,9 @@ function outlookItems(outlook: Outlook, group: string | undefined, words: Words)
       : linkTo('account', each.topic);
   const expiring = outlook.expiring.filter(isOwn);
   const count = group === undefined ? outlook.expiringCount : expiring.length;
-  const holders = outlook.holders.filter((each) => each.isOverdue && isOwn(each));
+  const holders = outlook.holders.filter(
+    (each) => (each.isOverdue || each.isLooming) && isOwn(each),
+  );
   return [
     ...expiring.slice(0, ITEMS_MAX).map((each) => {
       const leftMs = each.firstAtMs - Date.now();

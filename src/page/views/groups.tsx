@@ -1,6 +1,7 @@
 /** All consumer groups, the furthest behind first, and one of them with its queues. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { groupOfRetryTopic, topicOfLiteHome } from '../../protocol/reserved-topics.ts';
 import { Action, Confirmation, useAct } from '../act.tsx';
 import type { GroupView } from '../api.ts';
 import { useAnswer } from '../ask.ts';
@@ -26,6 +27,7 @@ import { Finder } from './finder.tsx';
 import { GroupTable, LagNote, LetterCount, PauseMark } from './group-table.tsx';
 import { LastHour, useHistory } from './last-hour.tsx';
 import { ResetOffset } from './reset-offset.tsx';
+import { Unsubscribe } from './unsubscribe.tsx';
 
 export function Groups({ place }: { readonly place: Place }): VNode {
   const { groups: groupWords } = useWords();
@@ -60,6 +62,9 @@ export function Group({ name }: { readonly name: string }): VNode {
   const { groups: groupWords } = useWords();
   const isPaused = live.answer?.group.isPaused === true;
   const topics = [...new Set(live.answer?.group.queues.map(({ topic }) => topic))].sort();
+  const subscribed = [...new Set(topics.map((topic) => topicOfLiteHome(topic) ?? topic))].filter(
+    (topic) => groupOfRetryTopic(topic) === null,
+  );
   return (
     <>
       <p class="back">
@@ -74,6 +79,11 @@ export function Group({ name }: { readonly name: string }): VNode {
         {topics.length > 0 && (
           <Action text={groupWords.reset}>
             {(close) => <ResetOffset group={name} topics={topics} onClose={close} />}
+          </Action>
+        )}
+        {subscribed.length > 0 && (
+          <Action text={groupWords.unsubscribe}>
+            {(close) => <Unsubscribe group={name} topics={subscribed} onClose={close} />}
           </Action>
         )}
       </Head>

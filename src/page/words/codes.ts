@@ -77,6 +77,7 @@ export const codesEn = {
     contextNameServer: 'Name servers of the context',
     expiringMessages: 'Messages about to expire',
     heldLog: 'Log held by consumers',
+    droppedTopics: 'Topics that members no longer read',
   } as Readonly<Record<string, string>>,
   /** Shown before a refusal whose sentence has no translation. English needs none. */
   errors: {} as Readonly<Record<string, string>>,
@@ -161,6 +162,7 @@ export const codesZh: typeof codesEn = {
     contextNameServer: '上下文中的名称服务器',
     expiringMessages: '即将过期的消息',
     heldLog: '被消费者占用的日志',
+    droppedTopics: '成员不再读取的主题',
   },
   phases: {
     begun: '已开始',

@@ -35,6 +35,9 @@ export const groupsEn = {
     resume: 'Resume',
     paused: 'paused',
     partlyPaused: 'paused in some broker groups',
+    unsubscribe: 'End a subscription',
+    unsubscribePlan: (count: string) =>
+      `Unconsumed messages that the consumer group will never get: ${count}. Its retry topic and its dead letters stay.`,
     pausePlan:
       'Its consumers stay connected, and get no messages until you resume the consumer group.',
     resumePlan: 'Its consumers continue where they stopped.',
@@ -86,6 +89,9 @@ export const groupsZh: typeof groupsEn = {
     resume: '恢复消费',
     paused: '已暂停',
     partlyPaused: '在部分 Broker 组中已暂停',
+    unsubscribe: '结束订阅',
+    unsubscribePlan: (count: string) =>
+      `该消费者组将不再收到的未消费消息：${count} 条。其重试主题和死信保持不变。`,
     pausePlan: '消费者保持连接，但在恢复之前不会收到消息。',
     resumePlan: '消费者将从暂停处继续消费。',
     deadTo: '之后转入',

@@ -150,6 +150,7 @@ export const CHECK_IDS = [
   // Checks of unconsumed messages.
   'expiringMessages',
   'heldLog',
+  'droppedTopics',
   // Checks of standbys.
   'locationValid',
   'standbyRegion',

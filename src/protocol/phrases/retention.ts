@@ -25,7 +25,13 @@ export const RETENTION = {
     'messages are consumed within the retention time; a full disk refuses sends',
   more: '{count} more',
   startConsumerOrPurge: 'start a consumer, or discard them: <purge>',
-  consumeOrPurge: 'run its consumers, or discard them: <purge>',
+  consumeOrExpire:
+    'run its consumers, let idle lite topics expire: `mq-raft topic set {topic} --lite-expiry 7d`, or discard them: <purge>',
+  topicDropped:
+    'consumer group {group} has <amount> in topic {topic}, which none of its running members names',
+  needsNamedTopics: 'the members of a consumer group read all topics that it has subscribed to',
+  endSubscription:
+    'if it no longer needs the topic, end the subscription: `mq-raft group unsubscribe {group} --topic {topic}`',
   replayOrPurge: 'replay them: `mq-raft dlq replay {group} --all`, or discard them: <purge>',
   consumeOrSkip:
     'run its consumers, or skip them: `mq-raft group reset-offset {group} --topic {topic} --to latest`',

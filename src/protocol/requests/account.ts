@@ -182,9 +182,9 @@ export const topicAccount = defineRequest('topicAccount', 1022, {
  * `age`, `size`: the retention of the log. `topicAge`: the maximum retention of the topic. These count as `expired`.
  * `purge` and `disaster` (a recovered log begins later) count as `purged`.
  * `reset`, `start` (the group began behind them) and `import` (an imported offset) count as `skipped`.
- * `groupDeleted` and `topicDeleted` end the account.
+ * `groupDeleted`, `topicDeleted` and `unsubscribed` end the account.
  */
-export const LOSS_CAUSES = [
+export const COMMAND_CAUSES = [
   'age',
   'size',
   'topicAge',
@@ -196,6 +196,8 @@ export const LOSS_CAUSES = [
   'groupDeleted',
   'topicDeleted',
 ] as const;
+/** The fields of released commands take only the causes above. */
+export const LOSS_CAUSES = [...COMMAND_CAUSES, 'unsubscribed'] as const;
 
 /** The messages between two local offsets of a queue. With an `orderKey` above 0, only those that have this key. */
 const lostRun = { from: field(1, u64), end: field(2, u64), orderKey: field(3, u32) };
@@ -371,6 +373,7 @@ export type LostPlaces = ValueOf<typeof lostPlaces>;
 export type LostRun = ValueOf<typeof lostRun>;
 export type MendedLoss = ValueOf<typeof mendedLoss>;
 export type LossesMendRequest = RequestOf<typeof lossesMend>;
+export type CommandCause = (typeof COMMAND_CAUSES)[number];
 export type LossCause = (typeof LOSS_CAUSES)[number];
 export type TopicAccountRequest = RequestOf<typeof topicAccount>;
 export type TopicAccount = AnswerOf<typeof topicAccount>;

@@ -104,6 +104,7 @@ import {
   transactionList,
   transactionProducers,
 } from './transactions.ts';
+import { groupUnsubscribe } from './unsubscribe.ts';
 import { groupPrune, groupUsages } from './unused-groups.ts';
 
 const REQUESTS = [
@@ -141,6 +142,7 @@ const REQUESTS = [
   groupList,
   groupUsages,
   groupPrune,
+  groupUnsubscribe,
   identify,
   queueSeal,
   queueAdopt,
@@ -317,6 +319,7 @@ export function withActor<R extends BrokerRequest>(request: R, actor: string, is
     case 'topicDelete':
     case 'groupDelete':
     case 'groupPrune':
+    case 'groupUnsubscribe':
     case 'moveBegin':
     case 'moveCancel':
     case 'lossDeclare':

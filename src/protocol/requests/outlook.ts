@@ -31,6 +31,10 @@ const holder = {
   heldBytes: field(6, u64),
   /** The retention of the log would have removed the oldest message by now. */
   isOverdue: field(7, flag),
+  /** The backlog has waited for long, and is too large to be carried forward when it reaches the retention. */
+  isLooming: field(9, optional(flag)),
+  /** The consumer group has running members, and none of them names the topic. */
+  isDropped: field(8, optional(flag)),
 };
 
 export const retentionOutlook = defineRequest('retentionOutlook', 1028, {

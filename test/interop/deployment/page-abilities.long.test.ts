@@ -92,6 +92,14 @@ async function createAndSend({ client, fill, open, page, press, see }: Scene): P
   const shown = await page.locator('.body pre').textContent();
   equal(shown, '{\n  "id": 9007199254740993,\n  "a": 1,\n  "a": "<i>"\n}');
   await open('topics/refunds');
+  await see('are kept');
+  await client.topicChange({
+    topic: 'refunds',
+    mayCreate: false,
+    messageTypes: [],
+    keepsUnconsumed: false,
+  });
+  await page.reload();
   await press('Change');
   await press('Keep unconsumed messages');
   await see('are kept');

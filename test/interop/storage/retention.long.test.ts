@@ -1,4 +1,4 @@
-/** Messages that expire by age while a consumer is away: it goes on with what is kept, and nothing hangs. */
+/** Messages that an operator lets expire by age while a consumer is away: it goes on with what is kept, and nothing hangs. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { ConsumeResult } from 'rocketmq-client-nodejs';
@@ -26,7 +26,7 @@ suite('expired messages', { timeout: 170_000 }, () => {
   test('consumers that are before the beginning of their queues go on with what is kept', async (t) => {
     await owning(async (owner) => {
       const topic = 'expiring';
-      const brokerArgs = ['--retention-hours', RETENTION_HOURS];
+      const brokerArgs = ['--retention-hours', RETENTION_HOURS, '--keep-unconsumed', 'false'];
       const { cluster, load, leader } = await startSmallLog(owner, topic, { brokerArgs });
       const endpoints = cluster.node(leader).grpc;
       await sentMore(load, 200);

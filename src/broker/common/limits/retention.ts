@@ -28,6 +28,12 @@ export const RETENTION = {
   warningMs: 24 * 60 * 60 * 1_000,
   /** While its group has consumers, a message is not reported before it has waited this share of its lifetime. */
   usualWaitShare: 0.1,
+  /** A large backlog is reported when it has waited this share of the retention time: by default two days before it holds the log. */
+  loomingShare: 1 / 3,
+  /** A backlog of this age may be in a topic that the group's members have dropped. A deployment is over by then. */
+  droppedMsMin: 60 * 60 * 1_000,
+  /** Consumer groups whose members one outlook asks about. Each takes a call to every node. */
+  askedGroupsMax: 16,
   /** Longer than the usual time between two scrapes of the metrics, so that they never wait for a long scan. */
   outlookOutdatedMsMax: 120_000,
   /**

@@ -20,6 +20,7 @@ import { type AnyChange, change, idsForm } from './change.ts';
 import type { PageSources } from './page-sources.ts';
 
 const user = z.string();
+const count = z.int().min(0);
 const actions = z.array(z.enum(ACTIONS));
 const onResource = {
   resource: z.enum(RESOURCE_KINDS),
@@ -58,6 +59,20 @@ const FORMS = {
   }),
   topicDelete: z.object({ topic: z.string(), ids: idsForm }),
   settingSet: z.object({ key: z.string(), value: z.string(), isDryRun: z.boolean() }),
+  groupUnsubscribe: z.object({
+    group: z.string(),
+    topic: z.string(),
+    isDryRun: z.boolean(),
+    ids: idsForm,
+    confirmed: z.array(
+      z.object({
+        brokerGroup: z.string(),
+        messageCount: count,
+        inFlightCount: count,
+        storedCount: count,
+      }),
+    ),
+  }),
   groupPause: z.object({ group: z.string(), isPaused: z.boolean() }),
   userAdd: z.object({ user, isSuper: z.boolean() }),
   userRotate: z.object({ user, keepOldMs: z.int().min(0).max(TOKEN_VALIDITY_MS_MAX) }),
@@ -193,6 +208,13 @@ function removingChanges(
         const request = await withIds({ kind: 'topicDelete', ...order, actor }, inAll);
         existedIn(await inAll(request), request);
         return {};
+      },
+    ),
+    groupUnsubscribe: change<'groupUnsubscribe', Forms['groupUnsubscribe']>(
+      FORMS.groupUnsubscribe,
+      async (order, { actor }) => {
+        const { ids, parts } = await inAll({ kind: 'groupUnsubscribe', ...order, actor });
+        return { ids, parts };
       },
     ),
     settingSet: change<'settingSet', Forms['settingSet']>(

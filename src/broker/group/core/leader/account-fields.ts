@@ -1,5 +1,5 @@
 /** The time and the cause that a command carries for the account. */
-import { ACCOUNT_LIMITS, type LossCause } from '../../../../protocol/requests/account.ts';
+import { ACCOUNT_LIMITS, type CommandCause } from '../../../../protocol/requests/account.ts';
 import type { LeaderTime } from './leader-time.ts';
 
 interface Sources {
@@ -7,7 +7,7 @@ interface Sources {
 }
 
 export interface Reason {
-  readonly cause: LossCause;
+  readonly cause: CommandCause;
   /** Absent if the broker itself acted. */
   readonly actor?: string | undefined;
 }

@@ -66,6 +66,14 @@ export async function readMessageAt(
   return bytes === null ? null : decodeMessageRecord(bytes);
 }
 
+/** Like `readMessageAt`, also for a queued message that retention has carried forward. */
+export async function readCarriedAt(
+  { log, state }: RecordSource,
+  physicalOffset: PhysicalOffset,
+): Promise<StoredMessage | null> {
+  return readMessageAt(log, state.copyOf(physicalOffset) ?? physicalOffset);
+}
+
 export async function readRecordAt(
   log: Pick<CommitLog, 'readRecord'>,
   physicalOffset: PhysicalOffset,

@@ -17,7 +17,7 @@ import { FOUND } from '../../../common/limits/queries.ts';
 import { liteHomeOf } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
-import { findMessageAt, readMessageAt, requireOwnLog } from '../../core/messages/message-reader.ts';
+import { findMessageAt, readCarriedAt, requireOwnLog } from '../../core/messages/message-reader.ts';
 import { hasMessage, isPurged } from '../../core/messages/queues.ts';
 import { shownOffsetOf, shownPhysicalOf } from '../../core/messages/shown-message.ts';
 import { groupsReading } from '../../core/metadata/group-topics.ts';
@@ -135,7 +135,7 @@ async function findByKey(
   const query = { topics: [topic, liteHomeOf(topic)], key, fromMs, toMs };
   for await (const place of placesOfKey(clock, state, query, signal)) {
     if (found.length >= Math.min(countMax, FOUND.countMax) || sizeBytes > FOUND.sizeBytesMax) break;
-    const message = await readMessageAt(log, place);
+    const message = await readCarriedAt({ log, state }, place);
     if (message === null) continue;
     const isShown = isHeld(message)
       ? withWaiting && isWaiting(state, message)

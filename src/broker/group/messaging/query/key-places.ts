@@ -32,6 +32,29 @@ export interface KeyQuery {
 export async function* placesOfKey(
   clock: Clock,
   state: DerivedState,
+  query: KeyQuery,
+  signal: AbortSignal,
+): AsyncGenerator<PhysicalOffset> {
+  let before = query.before ?? Number.POSITIVE_INFINITY;
+  for await (const place of indexedPlaces(clock, state, query, signal)) {
+    before = place;
+    yield place;
+  }
+  const { fromMs, key, topics, toMs } = query;
+  const { carried } = state.tables.queues;
+  const units = (carried.count === 0 ? [] : topics).flatMap((topic) =>
+    [key, termOfOnceKey(key)].flatMap((term) => carried.withTerm(state.topicNumber(topic), term)),
+  );
+  const places = units
+    .filter(({ storeTimestampMs: ms }) => ms >= fromMs && ms <= toMs)
+    .map(({ physicalOffset }) => physicalOffset);
+  yield* [...new Set(places)].filter((place) => place < before).sort((a, b) => b - a);
+}
+
+/** The key index has no message from before the log start. */
+async function* indexedPlaces(
+  clock: Clock,
+  state: DerivedState,
   { topics, key, fromMs, toMs, before: end = null }: KeyQuery,
   signal: AbortSignal,
 ): AsyncGenerator<PhysicalOffset> {

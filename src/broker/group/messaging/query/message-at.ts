@@ -18,7 +18,7 @@ import { BrokerError } from '../../../common/broker-api.ts';
 import { FOUND } from '../../../common/limits/queries.ts';
 import { originOf } from '../../../common/message-identity.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { findMessageAt, readMessageAt } from '../../core/messages/message-reader.ts';
+import { findMessageAt, readCarriedAt } from '../../core/messages/message-reader.ts';
 import { isPurged } from '../../core/messages/queues.ts';
 import { localPhysicalOf } from '../../core/messages/shown-message.ts';
 import { placesOfKey } from './key-places.ts';
@@ -69,7 +69,7 @@ async function releasedOf(
   const topics = state.topics().map(({ topic }) => topic);
   const query = { topics, key: keyOfHoldId(holdId), ...ALL_TIME };
   for await (const place of placesOfKey(clock, state, query, signal))
-    return readMessageAt(replica.log, place);
+    return readCarriedAt(replica, place);
   return null;
 }
 
@@ -89,7 +89,7 @@ async function latestCopyOf(
   let latest: StoredMessage | null = null;
   for await (const place of placesOfKey(clock, state, query, signal)) {
     if (place <= held.physicalOffset) break;
-    const copy = await readMessageAt(replica.log, place);
+    const copy = await readCarriedAt(replica, place);
     if (copy === null || !isCopyOf(held, copy)) continue;
     if (!isHeld(copy)) return copy;
     latest ??= copy;

@@ -23,7 +23,7 @@ import { FOUND } from '../../../common/limits/queries.ts';
 import { liteHomeOf } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
-import { readMessage, readMessageAt } from '../../core/messages/message-reader.ts';
+import { readCarriedAt, readMessage } from '../../core/messages/message-reader.ts';
 import { firstStoredFrom, isPurged, queueOf } from '../../core/messages/queues.ts';
 import { shownMessageOf } from '../../core/messages/shown-message.ts';
 import { warmStanding } from '../../core/messages/warm-reads.ts';
@@ -78,7 +78,7 @@ async function find(
   let sizeBytes = 0;
   for await (const place of places) {
     if (found.length >= Math.min(countMax, FOUND.countMax) || sizeBytes > FOUND.sizeBytesMax) break;
-    const stored = await readMessageAt(log, place);
+    const stored = await readCarriedAt({ log, state }, place);
     if (stored === null) continue;
     if (by === 'id' && messageIdOf(stored) !== id) continue;
     if (by === 'key' && !keysOf(stored).includes(id) && onceKeyOf(stored) !== id) continue;
@@ -117,9 +117,15 @@ async function placesByTime(
   const queueIds = Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, id) => id);
   await forEachInSlices(clock, queueIds, (queueId) => {
     const end = firstStoredFrom(state, topic, queueId, toMs + 1);
-    const start = Math.max(firstStoredFrom(state, topic, queueId, fromMs), end - countMax);
-    for (let at = start; at < end; at++) {
-      const unit = state.queueUnit(topic, queueId, QueueOffset(at));
+    const start = firstStoredFrom(state, topic, queueId, fromMs);
+    const before = (at: number) =>
+      state.tables.queues.messageBefore(state.topicNumber(topic), queueId, at);
+    for (
+      let [at, left] = [before(end), countMax];
+      at !== null && at >= start && left > 0;
+      at = before(at), left--
+    ) {
+      const unit = state.queueUnit(topic, queueId, at);
       if (unit !== null) places.push(unit.physicalOffset);
     }
   });

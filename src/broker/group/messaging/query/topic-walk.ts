@@ -7,7 +7,7 @@ import { SEARCH_LIMITS as LIMITS } from '../../../common/limits/queries.ts';
 import { liteHomeOf } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { readMessageAt, readMessages } from '../../core/messages/message-reader.ts';
+import { readCarriedAt, readMessages } from '../../core/messages/message-reader.ts';
 import { firstStoredFrom, isPurged } from '../../core/messages/queues.ts';
 import { localPhysicalOf, shownPhysicalOf } from '../../core/messages/shown-message.ts';
 import { warmStanding } from '../../core/messages/warm-reads.ts';
@@ -39,7 +39,7 @@ export async function* walkTopic(context: GroupContext, walk: Walk): AsyncGenera
   const places = walk.key === undefined ? null : await keyPlaces(context, walk, walk.key);
   if (places === null) return yield* walkQueues(context, walk);
   for (const place of places) {
-    const message = await readMessageAt(replica.log, place);
+    const message = await readCarriedAt(replica, place);
     if (message !== null) await warmStanding(state, message);
     if (message === null || state.topic(message.topic) === null) continue;
     if (!isHeld(message) && !isPurged(state, message)) yield message;

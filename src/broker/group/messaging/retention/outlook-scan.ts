@@ -57,7 +57,15 @@ export function* scanOutlook(sources: OutlookSources): Generator<void, WholeOutl
         const oldestMs = kept.oldest.storeTimestampMs;
         const heldBytes = Math.max(0, extent.endOffset - kept.heldFrom);
         const isOverdue = kept.heldFrom < overdueBefore;
-        holders.push({ ...whose, messageCount: kept.messageCount, oldestMs, heldBytes, isOverdue });
+        const looming = isLooming(sources, kept.oldest, kept.messageCount) && { isLooming: true };
+        holders.push({
+          ...whose,
+          messageCount: kept.messageCount,
+          oldestMs,
+          heldBytes,
+          isOverdue,
+          ...looming,
+        });
       }
       if (group === '' || !mayExpire) continue;
       const { oldest, messageCount } = yield* backlogOf(state, needs, topic, reader, isDue);
@@ -71,6 +79,14 @@ export function* scanOutlook(sources: OutlookSources): Generator<void, WholeOutl
     expiring: expiring.sort((a, b) => a.firstAtMs - b.firstAtMs),
     holders: holders.sort(byWeight),
   };
+}
+
+/** The size is estimated from the oldest message. */
+function isLooming({ limits, nowMs }: OutlookSources, oldest: QueueUnit, count: number): boolean {
+  const isLarge =
+    count > RETENTION.carriedCountMax || count * oldest.sizeBytes > RETENTION.carriedSizeBytesMax;
+  const ageMsMin = (limits.ageMsMax ?? Number.POSITIVE_INFINITY) * RETENTION.loomingShare;
+  return isLarge && nowMs - oldest.storeTimestampMs >= ageMsMin;
 }
 
 /** With a short retention every message expires soon. That is not worth reporting while its group keeps up. */

@@ -1,11 +1,11 @@
 /** The fields by which a command says why messages leave unconsumed. */
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
-import { LOSS_CAUSES } from '../../../../protocol/requests/account.ts';
+import { COMMAND_CAUSES } from '../../../../protocol/requests/account.ts';
 import { optional, word } from '../../../../protocol/requests/call-fields.ts';
 import { field, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 
 export function causeField(number: number) {
-  return field(number, optional(word(LOSS_CAUSES)), { since: LEVEL_OF.account });
+  return field(number, optional(word(COMMAND_CAUSES)), { since: LEVEL_OF.account });
 }
 
 /** An absent actor means the broker itself. */

@@ -42,6 +42,7 @@ const TERM_BY_CAUSE = {
   import: 'skipped',
   groupDeleted: 'skipped',
   topicDeleted: 'purged',
+  unsubscribed: 'skipped',
 } as const satisfies Record<LossCause, keyof OpenAccount>;
 
 /** Also moves the calendar to the command's time. A command that was decided before the counting began may have no time. */

@@ -1,7 +1,9 @@
 /** Commands that take what a queue still owes out of the oldest part of the log, so that the rest can expire (ADR-35). */
 import { assert } from '../../../../base/assert.ts';
+import { viewOf } from '../../../../base/bytes.ts';
 import { advance } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { messageIndexFieldsAt } from '../../../../protocol/message/message-index-fields.ts';
 import { word } from '../../../../protocol/requests/call-fields.ts';
 import {
   bytes,
@@ -14,6 +16,8 @@ import {
   u64,
 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
+import { carriedTermHash } from '../../tables/messages/carried-messages.ts';
+import { IndexTerms, termSizeBytesAt } from '../../tables/messages/index-terms.ts';
 import { QueueCut } from '../account/queue-cut.ts';
 import { occasionOf, removeCut } from '../account/unconsumed-removals.ts';
 import { defineCommand } from '../define-command.ts';
@@ -51,7 +55,9 @@ export const messagesCarry = defineCommand(messagesCarryFormat, {
       const copyOffset = nextOffset;
       nextOffset = advance(nextOffset, sizeBytes);
       const unit = tables.queues.unit(topicNumber, queueId, queueOffset);
-      return unit?.physicalOffset === physicalOffset ? [{ ...unit, queueOffset, copyOffset }] : [];
+      if (unit?.physicalOffset !== physicalOffset) return [];
+      const termHashes = termHashesOf(records, copyOffset - (end - records.length));
+      return [{ ...unit, queueOffset, copyOffset, termHashes }];
     });
     assert(nextOffset === end, 'the command has the records that it lists');
     tables.queues.carried.put(topicNumber, queueId, units);
@@ -59,6 +65,27 @@ export const messagesCarry = defineCommand(messagesCarryFormat, {
   },
   digest: (words) => words.u32(250),
 });
+
+/** LOG. Of many terms, the id and 16 keys are kept, and the last ones: hold id, once key and order key. */
+const TERMS_KEPT = { firstCount: 17, lastCount: 3 } as const;
+
+function termHashesOf(records: Uint8Array, at: number): string {
+  const [buffer, view] = [
+    Buffer.from(records.buffer, records.byteOffset, records.length),
+    viewOf(records),
+  ];
+  const { encoded } = new IndexTerms().read(buffer, view, messageIndexFieldsAt(buffer, view, at));
+  const [all, terms]: [string, string[]] = [encoded.toString(), []];
+  for (let from = 0; from < all.length; from += termSizeBytesAt(encoded.view, from))
+    terms.push(all.slice(from, from + termSizeBytesAt(encoded.view, from)));
+  return terms
+    .filter(
+      (_, number) =>
+        number < TERMS_KEPT.firstCount || number >= terms.length - TERMS_KEPT.lastCount,
+    )
+    .map(carriedTermHash)
+    .join('');
+}
 
 const queueThinFormat = commandFormat(
   'queueThin',

@@ -3,7 +3,7 @@
  * a time (ADR-30). The deletion itself deals with whatever is left or has come back.
  */
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
-import { listOf } from '../../../../protocol/requests/call-fields.ts';
+import { listOf, optional } from '../../../../protocol/requests/call-fields.ts';
 import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { actorField } from '../account/reason.ts';
@@ -16,6 +16,7 @@ import { staleFiles } from '../consumers/stale-files.ts';
 import { defineCommand } from '../define-command.ts';
 import { forgetOffsets, hasOnlyBroadcast } from '../groups/commands.ts';
 import { abandonTopic } from '../keeping/needs.ts';
+import { liteReaders } from '../lite/lite-readers.ts';
 import { spanReleases } from '../placement/span-releases.ts';
 
 const topicLeaveFormat = commandFormat(
@@ -50,6 +51,8 @@ const groupLeaveFormat = commandFormat(
     withOffsets: field(3, flag),
     atMs: field(4, u64),
     actor: actorField(5),
+    /** No deletion follows: an operator has ended these subscriptions. */
+    isUnsubscribed: field(6, optional(flag), { since: LEVEL_OF.unsubscribe }),
   },
   { since: LEVEL_OF.stepwiseRemoval },
 );
@@ -58,8 +61,10 @@ export const groupLeave = defineCommand(groupLeaveFormat, {
   summary: 'does in some topics what the deletion of a consumer group does in all',
   apply: (tables, command, place): { readonly kind: 'groupLeave' } => {
     const { group, withOffsets } = command;
-    const occasion = occasionOf(tables, command, 'groupDeleted', place);
+    const cause = command.isUnsubscribed === true ? 'unsubscribed' : 'groupDeleted';
+    const occasion = occasionOf(tables, command, cause, place);
     for (const topic of command.topics) {
+      if (cause === 'unsubscribed') tables.of(liteReaders).delete({ topic, group });
       const topicNumber = tables.topics.get(topic)?.number;
       if (topicNumber === undefined) continue;
       const key = { topicNumber, group };

@@ -6,7 +6,7 @@
 import { assert } from '../../../../base/assert.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
-import { LOSS_CAUSES } from '../../../../protocol/requests/account.ts';
+import { COMMAND_CAUSES } from '../../../../protocol/requests/account.ts';
 import { word } from '../../../../protocol/requests/call-fields.ts';
 import { field, physicalOffset, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -32,7 +32,7 @@ const floorRaiseFormat = commandFormat(
     toQueueId: field(4, u32),
     /** The command ends with the first group at which it has done this much work. */
     workMax: field(5, u32),
-    cause: field(6, word(LOSS_CAUSES)),
+    cause: field(6, word(COMMAND_CAUSES)),
     atMs: field(7, u64),
     actor: actorField(8),
   },

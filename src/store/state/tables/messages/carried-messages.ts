@@ -4,13 +4,20 @@
  *
  * All rows are in memory, because every read of their queues asks for them. The leader bounds their number.
  */
+import { createHash } from 'node:crypto';
 import { firstWhere } from '../../../../base/first-where.ts';
 import { type PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
-import { numberedTable } from '../../kv/key-codec.ts';
+import { binaryOf, indexedKey, numberedTable } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
-import { defineTable, physicalOffsetColumn, u32Column, u64Column } from '../define-table.ts';
+import {
+  defineTable,
+  physicalOffsetColumn,
+  textColumn,
+  u32Column,
+  u64Column,
+} from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
 import type { QueueUnit } from '../values.ts';
 
@@ -27,12 +34,23 @@ export const carriedMessages = defineTable({
     storeTimestampMs: u64Column,
     orderKey: u32Column,
     copyOffset: physicalOffsetColumn,
+    termHashes: textColumn,
   },
 });
 
 export interface CarriedUnit extends QueueUnit {
   readonly queueOffset: QueueOffset;
   readonly copyOffset: PhysicalOffset;
+  /** The joined hashes of its id and keys. The key index ends with the log. */
+  readonly termHashes: string;
+}
+
+/**
+ * LOG. 64 bits make a false match unlikely enough that no reader confirms one.
+ * @param term as `indexedKey` makes it
+ */
+export function carriedTermHash(term: string): string {
+  return createHash('sha256').update(term, 'latin1').digest().subarray(0, 8).toString('base64');
 }
 
 /** The carried messages of one queue; never empty. */
@@ -125,6 +143,15 @@ export class CarriedMessages {
   /** Where the bytes of the message with this first physical offset are; null if it was not carried. */
   copyOf(physicalOffset: PhysicalOffset): PhysicalOffset | null {
     return this.#byName.get(physicalOffset)?.copyOffset ?? null;
+  }
+
+  /** The topic's messages with the id or key. */
+  withTerm(topicNumber: number, term: string): readonly CarriedUnit[] {
+    const queues = [...(this.#topics.get(topicNumber)?.values() ?? [])];
+    const hash = queues.length === 0 ? '' : carriedTermHash(indexedKey(binaryOf(term)));
+    return queues.flatMap(({ units }) =>
+      units.filter(({ termHashes }) => termHashes.includes(hash)),
+    );
   }
 
   /** Adds messages, or records their newer copies. */
