@@ -213,7 +213,7 @@ function checkMessages(
     for (const { queueId, queueOffset } of send.places) {
       observer.checkCount++;
       if (logged?.queueId === queueId && logged.queueOffset === queueOffset) continue;
-      if (queueOffset < state.queueRange(TOPIC, queueId).min) continue;
+      if (queueOffset < firstWholeOffset(state, queueId)) continue;
       observer.violation('A5', `${send.name} was delivered from ${queueId}/${queueOffset}`);
     }
   }
@@ -237,6 +237,7 @@ function checkAcknowledged(
     const isPurged = stored !== undefined && observer.hasExpired(TOPIC, stored);
     if (isPurged || (stored?.physicalOffset ?? Infinity) < state.logStart.offset) {
       if (!unconsumed.has(send)) continue;
+      if (stored !== undefined && !observer.isGone(TOPIC, stored)) continue;
       observer.violation('A1', `${messageId} was taken by retention before it was consumed`);
     }
     // A receipt may be that of a copy which retention took before the message was sent again.
@@ -252,6 +253,11 @@ function checkAcknowledged(
     )
       observer.violation('D2', `${messageId} is not in its queue at ${nodeId}`);
   }
+}
+
+/** Before this offset the queue has only what was carried forward. */
+export function firstWholeOffset(state: DerivedState, queueId: number): number {
+  return state.tables.queues.dense.range(state.topicNumber(TOPIC), queueId).min;
 }
 
 /** A queue whose beginning retention has taken begins where derived state says, or before. */

@@ -2,6 +2,7 @@
 
 import type { RecoveryPlan } from '../../src/store/offline/disaster-recovery/recovery-plan.ts';
 import type { Prng } from '../prng.ts';
+import { firstWholeOffset } from './checks.ts';
 import { type Load, TOPIC } from './load.ts';
 import type { CommittedMessage } from './observer.ts';
 import { takesProbe } from './probe.ts';
@@ -69,7 +70,7 @@ export class NewHistory {
     }
     for (const { messageId, index, physicalOffset, queueId, queueOffset } of kept.messages) {
       if (!this.#load.acknowledged.has(messageId) || index > state.appliedIndex) continue;
-      if (queueOffset < state.queueRange(TOPIC, queueId).min) continue;
+      if (queueOffset < firstWholeOffset(state, queueId)) continue;
       observer.checkCount++;
       const unit = state.queueUnit(TOPIC, queueId, queueOffset);
       if (unit?.physicalOffset === physicalOffset) continue;

@@ -71,6 +71,8 @@ export class Observer {
   readonly #newest = new Map<string, StoredAt>();
   /** Retention empties some queues before it moves the log start. */
   readonly #purges: Purge[] = [];
+  /** By the physical offset of a message that was carried forward: the entry with its last copy. */
+  readonly #copies = new Map<number, StoredAt>();
   /** Sent again when retention had taken them: nobody could tell any more that they had been there. */
   readonly renewed = new Set<string>();
   /** First entry that the group keeps. */
@@ -182,7 +184,7 @@ export class Observer {
       this.violation('I9', `${nodeId} applied entry ${index} as ${print}, before it was ${known}`);
     }
     this.#applied.set(index, print);
-    if (type === 'data') this.#countMessages(index, payload, known === undefined);
+    if (type === 'data') this.#countMessages(entry, known === undefined);
     this.appliedMax = Math.max(this.appliedMax, index);
   }
 
@@ -212,11 +214,23 @@ export class Observer {
     this.appliedMax = Math.min(this.appliedMax, index);
   }
 
-  #countMessages(index: LogIndex, payload: Uint8Array, isFirst: boolean): void {
+  #countMessages({ index, payload, payloadOffset }: CommittedEntry, isFirst: boolean): void {
     for (const record of recordsOf(payload)) {
       if (record.kind === 'command') {
         const { command } = record;
         if (command.kind === 'topicPurge' && isFirst) this.#purges.push(command);
+        if (command.kind === 'queueThin' && isFirst) {
+          const { beforeOffset, queueId, topic } = command;
+          this.#purges.push({ topic, beforeOffset, fromQueueId: queueId, toQueueId: queueId + 1 });
+        }
+        if (command.kind === 'messagesCarry' && isFirst) {
+          for (const { physicalOffset } of command.messages)
+            this.#copies.set(physicalOffset, {
+              index,
+              queueId: command.queueId,
+              physicalOffset: payloadOffset,
+            });
+        }
         if (command.kind !== 'advanceLogStart') continue;
         this.#logStart = Math.max(this.#logStart, command.firstIndex);
         continue;
@@ -246,6 +260,12 @@ export class Observer {
     this.#newest.set(key, at);
   }
 
+  /** Whether neither the message nor a copy of it is left. */
+  isGone(topic: string, stored: StoredAt): boolean {
+    return this.hasExpired(topic, this.#copies.get(stored.physicalOffset) ?? stored);
+  }
+
+  /** Of the original; a copy may be left. */
   hasExpired(topic: string, { index, queueId, physicalOffset }: StoredAt): boolean {
     const takes = ({ fromQueueId = 0, toQueueId = Infinity, ...purge }: Purge): boolean =>
       purge.topic === topic &&

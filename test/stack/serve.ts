@@ -37,6 +37,8 @@ export function serve(
   const retention = {
     'retention-hours': (ageMsMax ?? 0) / HOUR_MS,
     'retention-bytes': sizeBytesMax ?? 0,
+    // Only a planted bug has a limit of age, and `apply` would refuse what it removes.
+    'keep-unconsumed': ageMsMax === null,
   };
   const forwards = new MemoryForwarder(world, nodeId);
   const started = startNode({

@@ -33,8 +33,12 @@ let firstIndex = 0;
 let lastIndex = 0;
 let digest = 0;
 let isWholeHundred = false;
-/** As the commands in the log have it, which derived state must agree with. */
-let decided = { index: 0, physicalOffset: 0 };
+/** The log starts that commands ask for. `apply` refuses one that would take what is owed. */
+const askedStarts = new Set<number>();
+/** Where the original of each carried message lay. */
+const carriedFrom = new Map<string, number>();
+/** By queue: before this physical offset it may have only carried messages. */
+const thinnedBefore = new Map<string, number>();
 
 /** Of a hundred entries at a time, so that logs which begin at different places can be compared. */
 function noteDigest({ desc, chainCrc, headerCrc }: WalkedEntry['header']): void {
@@ -101,8 +105,14 @@ function onEntry({ header, body }: WalkedEntry): 'goOn' {
 }
 
 function noteDecision(command: Command): void {
-  if (command.kind !== 'advanceLogStart' || command.firstIndex <= decided.index) return;
-  decided = { index: command.firstIndex, physicalOffset: command.physicalOffset };
+  if (command.kind === 'advanceLogStart') askedStarts.add(command.firstIndex);
+  if (command.kind === 'queueThin') {
+    const name = `${command.topic}/${command.queueId}`;
+    thinnedBefore.set(name, Math.max(thinnedBefore.get(name) ?? 0, command.beforeOffset));
+  }
+  if (command.kind !== 'messagesCarry') return;
+  for (const { physicalOffset, queueOffset } of command.messages)
+    carriedFrom.set(`${command.topic}/${command.queueId}/${queueOffset}`, physicalOffset);
 }
 
 function noteDeliveries(command: Command): void {
@@ -138,18 +148,24 @@ const state = await openDerivedState({
     damages.push(`derived state: ${event.kind}`);
   },
 });
+const wholeFrom = (topic: string, queueId: number): number =>
+  Math.max(state.logStart.offset, thinnedBefore.get(`${topic}/${queueId}`) ?? 0);
 for (const { topic, queueCount } of state.topics()) {
   if (topic.startsWith('admin-')) continue;
   for (let queueId = 0; queueId < queueCount; queueId++) {
     const { min, next } = state.queueRange(topic, queueId);
     for (let at: number = min; at < next; at++) {
       const unit = state.queueUnit(topic, queueId, QueueOffset(at));
-      const place = places.get(`${topic}/${queueId}/${at}`);
-      if (unit === null) damages.push(`queue ${topic}/${queueId} has no unit at ${at}`);
-      else if (place?.physicalOffset !== unit.physicalOffset) {
+      const name = `${topic}/${queueId}/${at}`;
+      const loggedAt = places.get(name)?.physicalOffset ?? carriedFrom.get(name);
+      if (unit === null) {
+        const isGap = (places.get(name)?.physicalOffset ?? -1) < wholeFrom(topic, queueId);
+        if (!isGap || !thinnedBefore.has(`${topic}/${queueId}`))
+          damages.push(`queue ${topic}/${queueId} has no unit at ${at}`);
+      } else if (loggedAt !== unit.physicalOffset) {
         damages.push(
           `queue ${topic}/${queueId}@${at} points at ${unit.physicalOffset}, ` +
-            `the log has it at ${place?.physicalOffset ?? 'no place'}`,
+            `the log has it at ${loggedAt ?? 'no place'}`,
         );
       }
     }
@@ -158,8 +174,8 @@ for (const { topic, queueCount } of state.topics()) {
 const { appliedIndex } = state;
 const logStart = { index: state.logStart.index, physicalOffset: state.logStart.offset };
 // Each decision is behind the start that it sets, so the last one is in every log that keeps to it.
-if (appliedIndex === lastIndex && logStart.index > 1 && logStart.index !== decided.index) {
-  damages.push(`log start ${logStart.index} by derived state, ${decided.index} by the log`);
+if (appliedIndex === lastIndex && logStart.index > 1 && !askedStarts.has(logStart.index)) {
+  damages.push(`log start ${logStart.index} by derived state, which no command asks for`);
 }
 if (firstIndex > Math.max(1, logStart.index)) {
   damages.push(
@@ -167,7 +183,7 @@ if (firstIndex > Math.max(1, logStart.index)) {
   );
 }
 for (const { topic, queueId, queueOffset, physicalOffset } of places.values()) {
-  if (topic.startsWith('admin-') || physicalOffset < logStart.physicalOffset) continue;
+  if (topic.startsWith('admin-') || physicalOffset < wholeFrom(topic, queueId)) continue;
   const { min, next } = state.queueRange(topic, queueId);
   if (queueOffset >= min && (queueOffset < next || appliedIndex < lastIndex)) continue;
   damages.push(
