@@ -4,6 +4,7 @@ import type { PurgePlan, QuotaDescription, UserDescription } from '../protocol/b
 import type { SilentGroup } from '../protocol/failure-reason.ts';
 import type { Quota } from '../protocol/quota.ts';
 import type { AccessRuleDescription } from '../protocol/requests/access.ts';
+import type { DiscardPlan } from '../protocol/requests/discards.ts';
 import type { WithIds } from '../protocol/requests/item-ids.ts';
 import type { ListedClient } from '../protocol/requests/page-activity.ts';
 import type { SettingDescription, SettingPlan } from '../protocol/requests/settings.ts';
@@ -51,11 +52,19 @@ export interface ClusterQuestions {
     asks: Subject;
     answer: Incomplete & { readonly settings: readonly SettingDescription[] };
   };
-  /** Fails if a broker group does not answer. */
+  /** These two fail if a broker group does not answer. */
+  discardPlan: {
+    asks: { readonly topic: string; readonly maxRetentionMs?: string };
+    answer: DiscardPlan;
+  };
   purgePlan: {
     asks: { readonly topic: string };
     answer: WithIds & { readonly plans: readonly GroupPurgePlan[] };
   };
+}
+
+interface WithPlan {
+  readonly confirmed?: DiscardPlan | undefined;
 }
 
 interface OfUser {
@@ -78,17 +87,20 @@ export interface ClusterChanges {
     asks: { readonly topic: string; readonly keepsUnconsumed: boolean };
     answer: Confirmed;
   };
-  topicEdit: { asks: TopicEdit; answer: Confirmed };
+  topicEdit: { asks: TopicEdit & WithPlan; answer: Confirmed };
   /** The offsets come from a plan, so that messages stored since then are kept. */
   topicPurge: {
     asks: WithIds & {
       readonly topic: string;
       readonly withDelayed: boolean;
-      readonly plans: readonly { readonly brokerGroup: string; readonly beforeOffset: number }[];
+      readonly plans: readonly (WithPlan & {
+        readonly brokerGroup: string;
+        readonly beforeOffset: number;
+      })[];
     };
     answer: object;
   };
-  topicDelete: { asks: WithIds & { readonly topic: string }; answer: object };
+  topicDelete: { asks: WithIds & WithPlan & { readonly topic: string }; answer: object };
   settingSet: {
     asks: { readonly key: string; readonly value: string; readonly isDryRun: boolean };
     answer: Confirmed & { readonly plans: readonly SettingPlan[] };

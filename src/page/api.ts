@@ -13,6 +13,7 @@ import type { Located } from '../client/every-group.ts';
 import type { MachineStatus } from '../client/machines.ts';
 import type { NodeState } from '../client/node-state.ts';
 import type { MessageTrace } from '../client/read-trace.ts';
+import type { ResetPlan } from '../client/removal-calls.ts';
 import type { AdminChange, AdminResponse } from '../protocol/admin/admin.ts';
 import type { Allowance } from '../protocol/admin/admin-plan.ts';
 import type { AdminEvent, CheckReport, MembersReport } from '../protocol/admin/admin-report.ts';
@@ -23,14 +24,12 @@ import type {
   FoundMessage,
   GroupDescription,
   GroupLag,
-  QueueReset,
   ReplayOutcome,
   RoomReport,
   TopicDescription,
 } from '../protocol/broker-api.ts';
 import type { FailureReason } from '../protocol/failure-reason.ts';
 import type { Worded } from '../protocol/failures/reasons.ts';
-import type { WithIds } from '../protocol/requests/item-ids.ts';
 import type { Outlook } from '../protocol/requests/outlook.ts';
 import type { FailureDomain, Lift, SitesReport } from '../protocol/requests/sites.ts';
 import type { StandbyReport } from '../protocol/requests/standby.ts';
@@ -87,15 +86,8 @@ export interface Changes extends ClusterChanges {
   /** Called with `dryRun` for the plan and its checks, then with the hash of that plan. */
   operate: { asks: Operation; answer: AdminResponse };
   replay: { asks: ReplayOrder; answer: { readonly outcomes: readonly ReplayOutcome[] } };
-  /** Previews the new offset of each queue. */
-  planReset: {
-    asks: ResetRequest;
-    answer: WithIds & { readonly queues: readonly Located<QueueReset>[] };
-  };
-  reset: {
-    asks: ResetOrder & WithIds;
-    answer: { readonly queues: readonly Located<QueueReset>[] };
-  };
+  planReset: { asks: ResetRequest; answer: ResetPlan };
+  reset: { asks: ResetRequest & ResetPlan; answer: ResetPlan };
   decide: { asks: DecisionOrder; answer: { readonly repeated: boolean } };
 }
 
@@ -388,13 +380,6 @@ export interface ResetRequest {
   readonly group: string;
   readonly topic: string;
   readonly to: 'earliest' | 'latest' | { readonly atMs: number };
-}
-
-/** The offsets from a plan, so that repeating the request is idempotent. */
-export interface ResetOrder {
-  readonly group: string;
-  readonly topic: string;
-  readonly queues: readonly Located<{ readonly queueId: number; readonly to: number }>[];
 }
 
 export interface DecisionOrder {

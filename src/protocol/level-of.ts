@@ -103,4 +103,6 @@ export const LEVEL_OF = {
   keepOwed: 7,
   /** An operator can end a consumer group's subscription to one topic. */
   unsubscribe: 7,
+  /** A change that discards messages carries its confirmed plan, and a skip never moves a consumer group back (ADR-36). */
+  plans: 7,
 } as const;

@@ -37,16 +37,17 @@ test('offsets are reset to the places that the plan has named', async (t) => {
   const lag = async () =>
     (await ask('group', { name: GROUP })).group.queues.reduce((sum, queue) => sum + queue.lag, 0);
   equal(await lag(), 0);
-  await change('reset', { group: GROUP, topic: TOPIC, queues });
+  await change('reset', { ...wish, queues });
   equal(await lag(), 2);
 });
 
 test('a reset is refused if its queue has moved since the plan', async (t) => {
   const { a, b, moveTo } = await openMovedQueue(t);
-  const { raw } = await openPage(t, undefined, a);
+  const { change, raw } = await openPage(t, undefined, a);
   await a.receive();
+  const wish = { group: GROUP, topic: TOPIC, to: 'earliest' } as const;
+  const order = { ...wish, ...(await change('planReset', wish)) };
   await moveTo(b);
-  const order = { group: GROUP, topic: TOPIC, queues: [{ queueId: 0, from: 0, to: 0 }] };
   match((await raw('reset', posted(order))).answer.error, /is moving/);
 });
 

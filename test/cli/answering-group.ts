@@ -153,6 +153,8 @@ function brokerAnswer(request: BrokerRequest, address: string): BrokerReply {
       return answered({ kind: 'topicPut', created: true });
     case 'topicDelete':
       return answered({ kind: 'topicDeleted', existed: true });
+    case 'discardPlan':
+      return answered({ kind: 'discardsPlanned', discards: [] });
     case 'resetOffset':
       return answered({ kind: 'offsetReset', queues: [aReset] });
     case 'topicSet':

@@ -372,9 +372,9 @@ function moveBy(command: Command, { copy, localOffset, topic }: Watched): CopyEv
     case 'groupDelete':
       return command.withOffsets ? 'rewind' : null;
     case 'offsetSave': {
-      const { cause, isSkipping, queueId, queueOffset } = command;
+      const { cause, isSkipping, keepsLater, queueId, queueOffset } = command;
       if (!isItsQueue(command.topic, queueId)) return null;
-      if (localOffset >= queueOffset) return cause === 'reset' ? 'rewind' : null;
+      if (localOffset >= queueOffset) return cause === 'reset' && !keepsLater ? 'rewind' : null;
       if (cause === 'start') return 'start';
       return isSkipping === true ? 'skip' : null;
     }

@@ -1,9 +1,12 @@
 /** Whatever a user types into the page, a refusal has a reason, and its Chinese has no English sentence in it. */
+
 import { deepEqual, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { QueueOffset } from '../../src/base/units.ts';
 import type { Changes, ErrorBody, Questions } from '../../src/page/api.ts';
 import { reasonZh } from '../../src/page/reason-text.ts';
 import { SETTING_KEYS } from '../../src/protocol/cluster-settings.ts';
+import { NO_DISCARDS } from '../../src/protocol/requests/discards.ts';
 import { GROUP, TOPIC } from '../broker/broker-fixture.ts';
 import { openPage, posted } from '../broker/page-fixture.ts';
 
@@ -38,6 +41,7 @@ const QUESTIONS: { readonly [N in keyof Questions]: Questions[N]['asks'] } = {
   losses: DAY,
   outlook: { topic },
   purgePlan: { topic },
+  discardPlan: { topic, maxRetentionMs: '1' },
   operations: { group: brokerGroup },
   audit: { find: 'a', only: '' },
 };
@@ -65,7 +69,20 @@ const CHANGES: { readonly [N in keyof Changes]: Changes[N]['asks'] } = {
   },
   replay: { group, brokerGroup, offsets: [0], runId: 'r' },
   planReset: { group, topic, to: { atMs: 0 } },
-  reset: { group, topic, queues: [{ brokerGroup, queueId: 0, to: 0 }] },
+  reset: {
+    group,
+    topic,
+    to: 'earliest',
+    queues: [
+      {
+        brokerGroup,
+        queueId: 0,
+        from: QueueOffset(0),
+        to: QueueOffset(0),
+        plan: { ...NO_DISCARDS, againCount: 0, isSkipping: false },
+      },
+    ],
+  },
   decide: { topic, transactionId: 'T', decision: 'commit' },
   topicCreate: { topic: 'new', queueCount: 1, messageTypes: [1], isFixed: false, onceMs: 0 },
   topicKeep: { topic, keepsUnconsumed: true },

@@ -136,6 +136,7 @@ export const aCommand: fc.Arbitrary<Command> = fc.oneof(
       kind: fc.constant('offsetSave' as const),
       ...aReason,
       isSkipping: aFlag,
+      keepsLater: aFlag,
       atMs: fc.option(aTimeMs, { nil: undefined }),
       group: aName,
       topic: aName,

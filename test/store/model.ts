@@ -339,16 +339,26 @@ export class Model {
     queueId,
     queueOffset,
     isSkipping = false,
+    keepsLater = false,
   }: Extract<Command, { kind: 'offsetSave' }>) {
     const topic = this.#topicWithQueue(name, queueId);
     if (topic !== null) {
       const progress = progressOf(topic, group, queueId);
       const end = topic.queue(queueId).length;
+      const min = this.minOf(topic, queueId);
+      const before = Math.max(progress.nextOffset, min);
+      if (keepsLater && before > queueOffset) {
+        progress.inFlight = progress.inFlight.filter((d) => d.queueOffset >= queueOffset);
+        progress.waiting = progress.waiting.flatMap((waiting) =>
+          waiting.firstOffset >= queueOffset
+            ? waiting
+            : waitingIn(topic, queueId, waiting, queueOffset, before),
+        );
+        return { kind: 'offsetSaved' };
+      }
       progress.inFlight = progress.inFlight.filter(
         (d) => d.queueOffset < queueOffset && !isSkipping,
       );
-      const min = this.minOf(topic, queueId);
-      const before = Math.max(progress.nextOffset, min);
       progress.nextOffset = Math.max(min, Math.min(queueOffset, end));
       const isBack = progress.nextOffset < before && !isSkipping;
       progress.waiting = progress.waiting.flatMap((waiting) =>

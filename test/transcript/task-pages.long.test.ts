@@ -74,7 +74,7 @@ pageTest('stuck-group', async ({ node, owner, shell }) => {
   );
   const reset = 'group reset-offset billing --topic orders --to';
   await shell.expect(`${reset} '1h ago' --dry-run`, /would/);
-  await shell.show('reset', `${reset} 0 --queue 0`, / 0$/m);
+  await shell.show('reset', `${reset} 0 --queue 0`, /^delivers \d+ finished messages again$/m);
   equal((await receive()).offset, 0);
 
   for (const [clientID, subString] of [

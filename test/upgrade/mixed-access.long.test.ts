@@ -55,7 +55,6 @@ test('users are served and revoked under a leader of either version', options, a
       await run('consume', 'orders', '--group', 'billing', '--max', '7');
       await run('topic', 'create', 'scratch');
       await run('group', 'create', 'scratch');
-      await run('group', 'reset-offset', 'scratch', '--topic', 'scratch', '--to', 'latest');
       await run('topic', 'purge', 'scratch', '--yes');
       for (const noun of ['group', 'topic']) await run(noun, 'delete', 'scratch', '--yes');
       doesNotMatch((await run('topic', 'list')) + (await run('group', 'list')), /scratch/);

@@ -8,11 +8,14 @@ import {
   type TopicChangeRequest,
 } from '../../protocol/broker-api.ts';
 import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
-
+import {
+  type DiscardPlan,
+  type DiscardSubject,
+  expiryOf,
+} from '../../protocol/requests/discards.ts';
 import { mapAllTopicSettings } from '../../protocol/topic-settings.ts';
-
 import { liteChoicesOf, parseDelays } from '../group/policy-options.ts';
-
+import { planOfDiscards } from '../invocation/confirm-discards.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { parsePermission } from '../topic/topic-options.ts';
@@ -65,11 +68,40 @@ async function check({ client, signal }: Invocation, step: Step): Promise<void> 
     throw new BrokerError('forbidden', `cannot be deleted while ${member.clientId} is connected`);
 }
 
+/** By section and name. */
+export type DiscardPlans = ReadonlyMap<string, DiscardPlan>;
+
+/** The broker's plans for the steps that can discard messages. One plan covers all broker groups. */
+export async function plansOf(
+  invocation: Invocation,
+  steps: readonly Step[],
+): Promise<DiscardPlans> {
+  const keyed = steps.flatMap((step) => (discardedBy(step) ? [[keyOf(step), step] as const] : []));
+  const plans = new Map<string, DiscardPlan>();
+  await inBatches(invocation, 'counted', [...new Map(keyed).values()], async (step) => {
+    const subject = discardedBy(step);
+    if (subject !== null) plans.set(keyOf(step), await planOfDiscards(invocation, subject));
+  });
+  return plans;
+}
+
+function keyOf({ name, section }: Step): string {
+  return `${section} ${name}`;
+}
+
+function discardedBy(step: Step): DiscardSubject | null {
+  if (step.section === 'groups') return step.after === null ? { group: step.name } : null;
+  if (step.section !== 'topics' || step.before === null) return null;
+  if (step.after === null) return { topic: step.name };
+  return expiryOf(topicRequest(step.before, null), topicRequest(step.after, null));
+}
+
 /** @param secrets of new users, by name */
 export async function applySteps(
   invocation: Invocation,
   steps: readonly Step[],
   secrets: ReadonlyMap<string, string>,
+  plans: DiscardPlans,
 ): Promise<void> {
   const { client, note, signal } = invocation;
   let doneCount = 0;
@@ -77,7 +109,8 @@ export async function applySteps(
     try {
       const ask = <R extends BrokerRequest>(request: R) =>
         client().askGroup(step.brokerGroup, request, { signal });
-      for (const request of requestsOf(step, secrets)) await ask(await withIds(request, ask));
+      for (const request of requestsOf(step, secrets, plans.get(keyOf(step))))
+        await ask(await withIds(request, ask));
       doneCount++;
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
@@ -93,12 +126,12 @@ export async function applySteps(
       steps.filter((step) => step.action !== 'delete' && !endsSuperUser(step)),
       apply,
     );
-    await inBatches(
-      invocation,
-      'deleted',
-      steps.filter((step) => step.action === 'delete' && !endsSuperUser(step)),
-      apply,
-    );
+    const deletions = steps.filter((step) => step.action === 'delete' && !endsSuperUser(step));
+    // Topics go first: without their consumer groups, all their messages would count as unread.
+    for (const isTopic of [true, false]) {
+      const some = deletions.filter(({ section }) => (section === 'topics') === isTopic);
+      await inBatches(invocation, 'deleted', some, apply);
+    }
     // The successor of a super user must exist first, and the caller may need its rights until now.
     await inBatches(invocation, 'applied', steps.filter(endsSuperUser), apply);
   } finally {
@@ -131,17 +164,22 @@ async function inBatches(
   }
 }
 
-function requestsOf(step: Step, secrets: ReadonlyMap<string, string>): readonly BrokerRequest[] {
+function requestsOf(
+  step: Step,
+  secrets: ReadonlyMap<string, string>,
+  confirmed: DiscardPlan | undefined,
+): readonly BrokerRequest[] {
+  const plan = confirmed && { confirmed };
   switch (step.section) {
     case 'topics':
       return [
         step.after === null
-          ? { kind: 'topicDelete', topic: step.name }
-          : topicRequest(step.after, step.before),
+          ? { kind: 'topicDelete', topic: step.name, ...plan }
+          : { ...topicRequest(step.after, step.before), ...plan },
       ];
     case 'groups':
       if (step.after !== null) return [groupRequest(step.after)];
-      return [wholeGroupDeletion(step.name)];
+      return [{ ...wholeGroupDeletion(step.name), ...plan }];
     case 'quotas':
       return [quotaRequest(step)];
     case 'users':
@@ -212,12 +250,12 @@ function ruleRequests(
   before: readonly Rule[],
   after: readonly Rule[],
 ): readonly BrokerRequest[] {
-  const keyOf = ({ resource, pattern }: Rule): string => `${resource} ${pattern}`;
-  const kept = new Set(after.map(keyOf));
-  const denied = new Set(before.filter(({ effect }) => effect === 'deny').map(keyOf));
+  const ruleKey = ({ resource, pattern }: Rule): string => `${resource} ${pattern}`;
+  const kept = new Set(after.map(ruleKey));
+  const denied = new Set(before.filter(({ effect }) => effect === 'deny').map(ruleKey));
   const dropped = before
-    .filter((rule) => !kept.has(keyOf(rule)))
-    .sort((a, b) => Number(denied.has(keyOf(a))) - Number(denied.has(keyOf(b))));
+    .filter((rule) => !kept.has(ruleKey(rule)))
+    .sort((a, b) => Number(denied.has(ruleKey(a))) - Number(denied.has(ruleKey(b))));
   const rules = after.map(({ effect, ...rule }) => ({ ...rule, isDenied: effect === 'deny' }));
   return [
     { kind: 'accessPut', user, rules, isReplaced: true },

@@ -9,10 +9,11 @@ import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
 import { MATCH_OPTION, nameMatcher } from '../invocation/name-pattern.ts';
 import { readTextInput, secretProblem } from '../invocation/text-input.ts';
-import { typedConfirmation } from '../invocation/typed-confirmation.ts';
+import { isAsked, typedConfirmation } from '../invocation/typed-confirmation.ts';
+import { planText as discardsText } from '../output/discards.ts';
 import { jsonLine } from '../output/json.ts';
 import { plural } from '../output/text.ts';
-import { applySteps, objectionsTo } from './apply.ts';
+import { applySteps, objectionsTo, plansOf } from './apply.ts';
 import { type Current, exportedEntries, readCurrent } from './current.ts';
 import { definitionsPlanJson, definitionsPlanText, definitionsYaml } from './definitions-output.ts';
 import { type Entry, SECTIONS, type Section } from './model.ts';
@@ -126,7 +127,15 @@ async function apply(
   ];
   if (problems.length > 0)
     throw problemsError(CLI_EXIT.refused, 'definitions apply: refused', problems);
-  const planText = (): string => definitionsPlanText(plan, current.size, paint);
+  const isShown = options.dryRun || (!options.check && isAsked(invocation, options.yes === true));
+  const plans = await plansOf(invocation, isShown ? plan.steps : []);
+  // The plans of a topic and of its consumer group name the same messages.
+  const rows = [...plans.values()].flatMap((each) => each.discards);
+  const discards = [
+    ...new Map(rows.map((row) => [`${row.brokerGroup} ${row.topic} ${row.group}`, row])).values(),
+  ];
+  const planText = (): string =>
+    definitionsPlanText(plan, current.size, paint) + discardsText({ discards });
   if (output === 'table') print(planText());
   if (options.dryRun || options.check) {
     print(output === 'json' ? definitionsPlanJson(plan, true) : 'dry run: nothing was changed\n');
@@ -149,7 +158,12 @@ async function apply(
         : `secret of ${user}: ${secret}\n`,
     );
   }
-  await applySteps(invocation, plan.steps, new Map([...secrets.given, ...secrets.generated]));
+  await applySteps(
+    invocation,
+    plan.steps,
+    new Map([...secrets.given, ...secrets.generated]),
+    plans,
+  );
   print(
     output === 'json'
       ? definitionsPlanJson(plan, false)

@@ -1,6 +1,9 @@
 /** The result of an offset reset, as text and as JSON. */
 import type { Located } from '../../client/every-group.ts';
 import type { QueueReset } from '../../protocol/broker-api.ts';
+import { discardedCount } from '../../protocol/requests/discards.ts';
+import { type ResetCounts, sumOfResets } from '../../protocol/requests/resets.ts';
+import { discardsJson, discardsText } from '../output/discards.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   type Column,
@@ -8,6 +11,7 @@ import {
   groupCell,
   groupColumn,
   type Paint,
+  plural,
   tableLines,
 } from '../output/text.ts';
 
@@ -22,7 +26,13 @@ const COLUMNS: readonly Column[] = [
   { title: 'queue', align: 'right' },
   { title: 'from', align: 'right' },
   { title: 'to', align: 'right' },
+  { title: 'skipped', align: 'right' },
+  { title: 'again', align: 'right' },
 ];
+
+export function totalOf(queues: readonly QueueReset[]): ResetCounts {
+  return sumOfResets(queues.flatMap(({ plan }) => plan ?? []));
+}
 
 export function resetText(
   { group: consumerGroup, topic, queues, isDryRun }: OffsetReset,
@@ -34,11 +44,25 @@ export function resetText(
     cell(queue.queueId),
     cell(queue.from),
     cell(queue.to),
+    cell(discardedCount(totalOf([queue]))),
+    cell(totalOf([queue]).againCount),
   ]);
+  const total = totalOf(queues);
+  const sums = [
+    ...(discardedCount(total) > 0
+      ? [`${isDryRun ? 'would skip' : 'skipped'} ${discardsText(total)}`]
+      : []),
+    ...(total.againCount > 0
+      ? [
+          `${isDryRun ? 'would deliver' : 'delivers'} ${plural(total.againCount, 'finished message')} again`,
+        ]
+      : []),
+  ];
   const lines = [
     `consumer group ${consumerGroup} ${verb} in topic ${topic}`,
     '',
     ...tableLines([...groupColumn(queues), ...COLUMNS], rows, paint),
+    ...(sums.length > 0 ? ['', ...sums] : []),
   ];
   return `${lines.join('\n')}\n`;
 }
@@ -49,8 +73,17 @@ export function resetJson({ group: consumerGroup, topic, queues, isDryRun }: Off
     group: consumerGroup,
     topic,
     isDryRun,
-    queues: queues.map(({ queueId, from, to, brokerGroup }) => {
-      return { queueId, from: String(from), to: String(to), brokerGroup };
+    queues: queues.map((queue) => {
+      const [{ queueId, from, to, brokerGroup }, counts] = [queue, totalOf([queue])];
+      return {
+        queueId,
+        from: String(from),
+        to: String(to),
+        brokerGroup,
+        skippedCount: String(discardedCount(counts)),
+        ...discardsJson(counts),
+        againCount: String(counts.againCount),
+      };
     }),
   });
 }

@@ -2,6 +2,8 @@
 
 import type { Located } from '../../client/every-group.ts';
 import type { GroupDescription } from '../../protocol/broker-api.ts';
+import type { DiscardPlan } from '../../protocol/requests/discards.ts';
+import { planJson } from '../output/discards.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   type Cell,
@@ -114,8 +116,17 @@ export function groupListJson(groups: readonly GroupDescription[]): string {
   return jsonLine({ kind: 'groupList', groups: groups.map(groupObject) });
 }
 
-export function groupDeletedJson(group: GroupDescription, isDryRun: boolean): string {
-  return jsonLine({ kind: 'groupDeleted', isDryRun, group: groupObject(group) });
+export function groupDeletedJson(
+  group: GroupDescription,
+  isDryRun: boolean,
+  plan?: DiscardPlan,
+): string {
+  return jsonLine({
+    kind: 'groupDeleted',
+    isDryRun,
+    group: groupObject(group),
+    discards: planJson(plan),
+  });
 }
 
 export function groupJson(

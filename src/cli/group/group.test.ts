@@ -3,19 +3,19 @@ import { test } from 'node:test';
 import { answered, MemoryTerminal } from '../../../test/cli/memory-environment.ts';
 import { QueueOffset } from '../../base/units.ts';
 import type { BrokerRequest, GroupDescription } from '../../protocol/broker-api.ts';
+import { NO_DISCARDS } from '../../protocol/requests/discards.ts';
 
 const queues = [0, 1].map((queueId) => ({
   queueId,
   from: QueueOffset(9),
   to: QueueOffset(5 + queueId),
+  plan: { ...NO_DISCARDS, againCount: 3 - queueId, isSkipping: false },
 }));
 
 function terminalWith(asked: BrokerRequest[]): MemoryTerminal {
   return new MemoryTerminal((request) => {
     asked.push(request);
-    const isOfOne = request.kind === 'resetOffset' && request.queueId !== null;
-    const told = isOfOne ? queues.filter(({ queueId }) => queueId === request.queueId) : queues;
-    return answered({ kind: 'offsetReset', queues: told });
+    return answered({ kind: 'offsetReset', queues });
   });
 }
 
@@ -27,32 +27,31 @@ test('a dry run says where each queue would go on, and asks for nothing', async 
   equal(await terminal.run(...WORDS, '2026-11-20T10:03:00Z', '--dry-run'), 0);
   const to = { kind: 'time', atMs: Date.UTC(2026, 10, 20, 10, 3) };
   const request = { kind: 'resetOffset', group: 'billing', topic: 'orders', queueId: null };
-  deepEqual(asked, [{ ...request, to, dryRun: true }]);
+  deepEqual(asked, [{ ...request, to, dryRun: true, isPlan: true }]);
   equal(
     terminal.stdout.text,
     `consumer group billing would resume in topic orders
 
-  queue  from  to
-      0     9   5
-      1     9   6
+  queue  from  to  skipped  again
+      0     9   5        0      3
+      1     9   6        0      2
+
+would deliver 5 finished messages again
 `,
   );
 });
 
-test('each queue is reset by its offset: asked again it is the same place', async () => {
+test('the change carries the plan: asked again it is the same place', async () => {
   const asked: BrokerRequest[] = [];
   const terminal = terminalWith(asked);
   equal(await terminal.run(...WORDS, 'latest', '-o', 'json'), 0);
   deepEqual(
-    asked.map((request) => request.kind === 'resetOffset' && [request.queueId, request.to]),
-    [
-      [null, { kind: 'latest' }],
-      [0, { kind: 'offset', offset: 5 }],
-      [1, { kind: 'offset', offset: 6 }],
-    ],
+    asked.map((request) => request.kind === 'resetOffset' && request.confirmed),
+    [undefined, { queues }],
   );
   const { queues: told, isDryRun } = JSON.parse(terminal.stdout.text);
-  deepEqual(told[1], { queueId: 1, from: '9', to: '6' });
+  const { queueId, from, to, skippedCount, againCount } = told[1];
+  deepEqual([queueId, from, to, skippedCount, againCount], [1, '9', '6', '0', '2']);
   equal(isDryRun, false);
 });
 
@@ -163,6 +162,7 @@ test('group delete says what goes, and wants the name of the group typed', async
   const answer = (request: BrokerRequest) => {
     asked.push(request);
     if (request.kind === 'identify') return answered({ kind: 'identified', ids: [] });
+    if (request.kind === 'discardPlan') return answered({ kind: 'discardsPlanned', discards: [] });
     if (request.kind === 'groupDelete') return answered({ kind: 'groupDeleted', existed: true });
     return answered({ kind: 'group', group: billing });
   };
@@ -175,7 +175,10 @@ test('group delete says what goes, and wants the name of the group typed', async
   const unasked = new MemoryTerminal(answer);
   equal(await unasked.run('group', 'delete', 'billing'), 2);
   match(unasked.stderr.text, /needs confirmation[\s\S]*--yes/);
-  deepEqual(new Set(asked.map(({ kind }) => kind)), new Set(['identify', 'groupDescribe']));
+  deepEqual(
+    new Set(asked.map(({ kind }) => kind)),
+    new Set(['identify', 'groupDescribe', 'discardPlan']),
+  );
 
   const agreed = new MemoryTerminal(answer);
   equal(await agreed.run('group', 'delete', 'billing', '--yes', '-o', 'json'), 0);

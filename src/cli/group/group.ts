@@ -6,11 +6,12 @@ import { prepareDeletion } from '../../client/removal-calls.ts';
 import { wholeGroupDeletion } from '../../client/with-ids.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
+import { confirmDiscards } from '../invocation/confirm-discards.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { MATCH_OPTION, nameMatcher } from '../invocation/name-pattern.ts';
 import { noteAbsence } from '../invocation/silent-groups.ts';
-import { typedConfirmation } from '../invocation/typed-confirmation.ts';
+import { planText } from '../output/discards.ts';
 import { groupDeletedJson, groupJson, ownText, policyLines } from './group-policy-output.ts';
 import {
   groupStateJson,
@@ -89,7 +90,8 @@ export function addGroupCommand(program: Command, run: Run): Command {
     )
     .option('--queue <n>', 'only this queue', parseCount('--queue', 0, QUEUE_ID_MAX))
     .addOption(brokerGroupOption())
-    .option('--dry-run', 'print the new offset of each queue, and change nothing')
+    .option('--dry-run', 'show what would be skipped or come again, and change nothing')
+    .option('--yes', 'do not ask')
     .addHelpText('after', RESET_HELP)
     .action((name: string, options: ResetOptions, command: Command) =>
       run(command, (invocation) => reset(invocation, name, options), 'write'),
@@ -225,12 +227,11 @@ async function deleteGroup(
   const remove = await prepareDeletion(client, wholeGroupDeletion(name), { signal });
   const consumerGroup = await client.groupDescribe(name, { signal });
   const size = ownText(consumerGroup);
-  if (!isDryRun) {
-    const details = (): string => `consumer group ${name} has ${size}\n`;
-    await typedConfirmation(invocation, { what: 'group delete', word: name, isAgreed, details });
-    await remove();
-  }
-  const text = `consumer group ${name} ${isDryRun ? 'would be deleted' : 'deleted'}, with ${size}\n`;
-  invocation.print(output === 'json' ? groupDeletedJson(consumerGroup, isDryRun) : text);
+  const details = (): string => `consumer group ${name} has ${size}\n`;
+  const asking = { what: 'group delete', word: name, isAgreed, isDryRun, details };
+  const plan = await confirmDiscards(invocation, { group: name }, asking);
+  if (!isDryRun) await remove(plan);
+  const text = `consumer group ${name} ${isDryRun ? 'would be deleted' : 'deleted'}, with ${size}\n${isDryRun ? planText(plan) : ''}`;
+  invocation.print(output === 'json' ? groupDeletedJson(consumerGroup, isDryRun, plan) : text);
   return CLI_EXIT.ok;
 }

@@ -2,25 +2,30 @@
 
 import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
 import { GroupUnclear } from '../../client/admin-client.ts';
-import type { Located } from '../../client/every-group.ts';
-import { planReset } from '../../client/removal-calls.ts';
-import { BrokerError, type QueueReset, type ResetTarget } from '../../protocol/broker-api.ts';
+import { resetAsPlanned, resetQuestion } from '../../client/removal-calls.ts';
+import type { CallOptions } from '../../client/routing-client.ts';
+import type { ResetOffsetRequest, ResetTarget } from '../../protocol/broker-api.ts';
+import { discardedCount } from '../../protocol/requests/discards.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
-import { resetJson, resetText } from './group-output.ts';
+import { typedConfirmation } from '../invocation/typed-confirmation.ts';
+import { resetJson, resetText, totalOf } from './group-output.ts';
 
 export interface ResetOptions {
   readonly topic: string;
   readonly to: Place;
   readonly queue?: number | null;
   readonly dryRun?: boolean;
+  readonly yes?: boolean;
 }
 
 export const RESET_HELP = `
-Messages from there on are delivered as if for the first time, also those that
-were acknowledged. A reset forward, or to latest, also skips earlier messages
-that are in flight or wait for a retry. A reset back leaves them alone.
+A reset back delivers the messages from there on as if for the first time, and
+discards nothing. A reset forward, or to latest, skips all earlier messages,
+also those that are in flight or wait for a retry, and asks first. Messages
+that arrive after the plan was made stay. Without a terminal, --yes is needed
+only if one queue goes back and another skips messages.
 If several broker groups have the topic, --queue also needs --broker-group.
 
 Examples:
@@ -51,15 +56,27 @@ export function parseTarget(text: string): Place {
 export async function reset(
   invocation: Invocation,
   consumerGroup: string,
-  { topic, to: wanted, queue = null, dryRun = false }: ResetOptions,
+  { topic, to: wanted, queue = null, dryRun = false, yes = false }: ResetOptions,
 ): Promise<CliExit> {
   const { brokerGroup: named, signal, output, paint } = invocation;
   const client = invocation.client();
   const nowMs = invocation.environment.clock.wallMs();
   const to: ResetTarget =
     wanted.kind === 'ago' ? { kind: 'time', atMs: Math.max(0, nowMs - wanted.agoMs) } : wanted;
-  const request = { group: consumerGroup, topic, queueId: queue, to, ...named };
-  const { queues: planned, ids } = await planReset(client, request, invocation.everywhere);
+  const intent = { group: consumerGroup, topic, queueId: queue, to };
+  const ask = (
+    brokerGroup: string | undefined,
+    request: ResetOffsetRequest,
+    options: CallOptions = { signal },
+  ) =>
+    brokerGroup === undefined
+      ? client.askCatalogue(request, options)
+      : client.askGroup(brokerGroup, request, options);
+  const { queues: planned, ids } = await ask(
+    named?.brokerGroup,
+    resetQuestion(intent),
+    invocation.everywhere,
+  );
   const queues = planned.map((each) => ({ ...each, ...named }));
   if (queues.length === 0) {
     throw usageError(
@@ -70,22 +87,22 @@ export async function reset(
   // Each broker group numbers the queues of a spread topic from 0.
   const holders = queues.flatMap(({ brokerGroup }) => brokerGroup ?? []);
   if (queue !== null && holders.length > 1) throw new GroupUnclear(null, holders);
-  // Reset each queue to an explicit offset, so that a retry after a lost answer is idempotent.
-  const done: Located<QueueReset>[] = [];
-  for (const { queueId, to: offset, brokerGroup } of dryRun ? [] : queues) {
-    const place = { kind: 'offset', offset } as const;
-    const where = brokerGroup === undefined ? {} : { brokerGroup };
-    const one = { group: consumerGroup, topic, queueId, to: place, dryRun: false, ...where };
-    const reset = await client.resetOffset({ ...one, ids }, { signal });
-    if (reset.length === 0) {
-      throw new BrokerError(
-        'busy',
-        `Queue ${queueId} has just moved to another broker group. Run the command again.`,
-      );
-    }
-    done.push(...reset.map((each) => ({ ...each, ...where })));
+  const plan = { group: consumerGroup, topic, queues, isDryRun: true };
+  if (!dryRun && discardedCount(totalOf(queues)) > 0) {
+    // An operator who goes back may not expect a queue that lags further to go forward.
+    const goesBack = queues.some((each) => each.to < each.from);
+    await typedConfirmation(invocation, {
+      what: 'group reset-offset',
+      word: consumerGroup,
+      risk: 'it skips messages',
+      isAgreed: yes,
+      ...(!goesBack && { isAgreedWithoutTerminal: true }),
+      details: () => resetText(plan, paint),
+    });
   }
-  const result = { group: consumerGroup, topic, queues: dryRun ? queues : done, isDryRun: dryRun };
+  const result = dryRun
+    ? plan
+    : { ...plan, queues: await resetAsPlanned(intent, { queues, ids }, ask), isDryRun: false };
   invocation.print(output === 'json' ? resetJson(result) : resetText(result, paint));
   return CLI_EXIT.ok;
 }

@@ -15,6 +15,10 @@ export interface Destruction {
   readonly details: () => string;
 }
 
+export function isAsked({ context }: Pick<Invocation, 'context'>, isAgreed: boolean): boolean {
+  return !isAgreed || context?.isProtected === true;
+}
+
 /** @throws CliError unless the user confirms */
 export async function typedConfirmation(
   { environment, context, where }: Pick<Invocation, 'environment' | 'context' | 'where'>,
@@ -28,7 +32,7 @@ export async function typedConfirmation(
   }: Destruction,
 ): Promise<void> {
   const isProtected = context?.isProtected === true;
-  if (isAgreed && !isProtected) return;
+  if (!isAsked({ context }, isAgreed)) return;
   environment.stderr.write(details());
   const answer = await environment.ask(`${where}: type ${word} to continue: `);
   if (answer === word || (answer === null && isAgreedWithoutTerminal)) return;

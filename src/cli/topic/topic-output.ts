@@ -5,6 +5,7 @@ import { sizeText } from '../../base/size-text.ts';
 import type { Located } from '../../client/every-group.ts';
 import type { TopicDescription } from '../../protocol/broker-api.ts';
 import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
+import type { DiscardPlan } from '../../protocol/requests/discards.ts';
 import { messageCountIn } from '../../protocol/requests/fixed-queues.ts';
 import { messageCountOf } from '../../protocol/requests/topics.ts';
 import {
@@ -12,6 +13,7 @@ import {
   WORDED_TOPIC_SETTINGS,
   type WordedTopicSetting,
 } from '../../protocol/topic-settings.ts';
+import { planJson } from '../output/discards.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   type Column,
@@ -190,8 +192,17 @@ export function contentText(topic: TopicDescription): string {
   return `${plural(messageCountOf(topic), 'message')} in ${plural(topic.queueCount, 'queue')}${waiting}`;
 }
 
-export function topicDeletedJson(topic: TopicDescription, isDryRun: boolean): string {
-  return jsonLine({ kind: 'topicDeleted', isDryRun, topic: topicObject(topic) });
+export function topicDeletedJson(
+  topic: TopicDescription,
+  isDryRun: boolean,
+  plan?: DiscardPlan,
+): string {
+  return jsonLine({
+    kind: 'topicDeleted',
+    isDryRun,
+    topic: topicObject(topic),
+    discards: planJson(plan),
+  });
 }
 
 export function topicPreviewJson(preview: {

@@ -77,7 +77,7 @@ export function purgeJson(purge: Purge): string {
 }
 
 function totalsOf({ plans, withDelayed }: Purge) {
-  const total = (name: Exclude<keyof PurgePlan, 'groups' | 'archive'>): number =>
+  const total = (name: Exclude<keyof PurgePlan, 'groups' | 'archive' | 'confirmed'>): number =>
     plans.reduce((sum, plan) => sum + plan[name], 0);
   return {
     messageCount: total('messageCount'),

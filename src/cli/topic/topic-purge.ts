@@ -66,9 +66,12 @@ async function purgeTopic(
   if (!isDryRun) {
     const details = (): string => purgeText({ ...purge, isDryRun: true }, paint);
     await typedConfirmation(invocation, { what: 'topic purge', word: topic, isAgreed, details });
-    for (const { beforeOffset, brokerGroup } of plans) {
+    for (const { beforeOffset, brokerGroup, confirmed } of plans) {
       const where = brokerGroup === undefined ? {} : { brokerGroup };
-      await client.topicPurge({ topic, beforeOffset, withDelayed, ids, ...where }, { signal });
+      await client.topicPurge(
+        { topic, beforeOffset, withDelayed, ids, confirmed, ...where },
+        { signal },
+      );
     }
   }
   const undoCommands = isDryRun ? [] : await undoCommandsOf(invocation, topic, plans);

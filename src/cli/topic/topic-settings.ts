@@ -16,6 +16,7 @@ export interface SetOptions extends SettingOptions {
   readonly queues?: number;
   readonly retention?: number;
   readonly dryRun?: boolean;
+  readonly yes?: boolean;
   readonly type?: readonly number[];
 }
 

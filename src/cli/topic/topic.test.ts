@@ -129,6 +129,7 @@ test('topic delete says what goes, and wants the name of the topic typed', async
   const answer = (request: BrokerRequest) => {
     asked.push(request.kind);
     if (request.kind === 'identify') return answered({ kind: 'identified', ids: [] });
+    if (request.kind === 'discardPlan') return answered({ kind: 'discardsPlanned', discards: [] });
     if (request.kind === 'topicDelete') return answered({ kind: 'topicDeleted', existed: true });
     return answered({ kind: 'topic', topic: { ...orders, delayedCount: 3 } });
   };
@@ -138,7 +139,7 @@ test('topic delete says what goes, and wants the name of the topic typed', async
     dry.stdout.text,
     /^topic orders would be deleted, with \d+ messages in 2 queues, and 3 that/,
   );
-  deepEqual(asked, ['identify', 'topicDescribe']);
+  deepEqual(asked, ['identify', 'topicDescribe', 'discardPlan']);
 
   const unasked = new MemoryTerminal(answer);
   equal(await unasked.run('topic', 'delete', 'orders'), 2);

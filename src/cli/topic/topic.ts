@@ -3,13 +3,15 @@
 import { type Command, Option } from 'commander';
 import { prepareDeletion } from '../../client/removal-calls.ts';
 import { topicPages } from '../../client/topic-pages.ts';
+import { expiryOf } from '../../protocol/requests/discards.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
+import { confirmDiscards } from '../invocation/confirm-discards.ts';
 import { DRY_RUN_OPTION } from '../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { noteAbsence } from '../invocation/silent-groups.ts';
-import { typedConfirmation } from '../invocation/typed-confirmation.ts';
+import { planText } from '../output/discards.ts';
 import { plural } from '../output/text.ts';
 import { addTopicCreate } from './topic-create.ts';
 import { addTopicMove } from './topic-move.ts';
@@ -105,6 +107,7 @@ function addTopicSet(topic: Command, run: Run): void {
   addSettingOptions(set);
   set
     .option(...DRY_RUN_OPTION)
+    .option('--yes', 'do not ask before a maximum retention discards unconsumed messages')
     .addHelpText('after', SET_HELP)
     .action((name: string, options: SetOptions, command: Command) =>
       run(command, (invocation) => setTopic(invocation, name, options), 'write'),
@@ -118,7 +121,8 @@ interface DeleteOptions {
 
 const DELETE_HELP = `
 Waiting delayed messages are deleted too. Later sends are refused, or recreate
-the topic if --auto-create-topics is set.
+the topic if --auto-create-topics is set. The deletion is refused if unconsumed
+messages have arrived since you were asked; --yes accepts those too.
 
 Examples:
   mq-raft topic delete old-orders --dry-run
@@ -134,13 +138,12 @@ async function deleteTopic(
   const remove = await prepareDeletion(client, { kind: 'topicDelete', topic: name }, { signal });
   const topic = await client.topicDescribe(name, { signal });
   const size = contentText(topic);
-  if (!isDryRun) {
-    const details = (): string => `topic ${name} has ${size}\n`;
-    await typedConfirmation(invocation, { what: 'topic delete', word: name, isAgreed, details });
-    await remove();
-  }
-  const text = `topic ${name} ${isDryRun ? 'would be deleted' : 'deleted'}, with ${size}\n`;
-  invocation.print(output === 'json' ? topicDeletedJson(topic, isDryRun) : text);
+  const details = (): string => `topic ${name} has ${size}\n`;
+  const asking = { what: 'topic delete', word: name, isAgreed, isDryRun, details };
+  const plan = await confirmDiscards(invocation, { topic: name }, asking);
+  if (!isDryRun) await remove(plan);
+  const text = `topic ${name} ${isDryRun ? 'would be deleted' : 'deleted'}, with ${size}\n${isDryRun ? planText(plan) : ''}`;
+  invocation.print(output === 'json' ? topicDeletedJson(topic, isDryRun, plan) : text);
   return CLI_EXIT.ok;
 }
 
@@ -172,7 +175,14 @@ async function setTopic(
   }
   if (options.dryRun === true) return previewSettings(invocation, name, settings);
   const client = invocation.client();
-  const change = { topic: name, mayCreate: false, messageTypes: [], ...settings };
+  const confirmed = await confirmRetention(invocation, name, settings, options.yes === true);
+  const change = {
+    topic: name,
+    mayCreate: false,
+    messageTypes: [],
+    ...settings,
+    ...(confirmed && { confirmed }),
+  };
   // The raft port takes `topicSet` from any machine by default, unlike `topicChange` (ADR-12).
   const topic =
     givenCount === 1 && settings.minRetentionMs !== undefined
@@ -181,6 +191,22 @@ async function setTopic(
   const text = `topic ${name} ${settingsText(topic, settings)}\n`;
   invocation.print(output === 'json' ? topicJson(topic) : text);
   return CLI_EXIT.ok;
+}
+
+async function confirmRetention(
+  invocation: Invocation,
+  name: string,
+  settings: Settings,
+  isAgreed: boolean,
+) {
+  const { client, signal } = invocation;
+  if (!settings.maxRetentionMs && settings.keepsUnconsumed !== false) return undefined;
+  const before = await client().topicDescribe(name, { signal });
+  const subject = expiryOf(before, settings);
+  if (subject === null) return undefined;
+  const details = (): string => `topic ${name} would purge older messages at once\n`;
+  const asking = { what: 'topic set', word: name, isAgreed, isDryRun: false, details };
+  return confirmDiscards(invocation, subject, { ...asking, isHarmlessIfEmpty: true });
 }
 
 async function previewSettings(

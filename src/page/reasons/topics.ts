@@ -20,6 +20,10 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
   topicJustFixed: '请求等待期间，该主题已变为固定主题。请重试。',
   topicReplaced:
     '主题“{topic}”在查询之后已被删除并重新创建，或刚刚同步到此 Broker 组。新主题未被更改。',
+  discardsMore:
+    '消费者组“{group}”现在会丢失主题“{topic}”的 {count} 条消息，而已确认的只有 {confirmedCount} 条。请重新执行，查看并确认新的计划。',
+  topicHasMore:
+    '现在删除主题“{topic}”会丢弃 {count} 条消息，而已确认的只有 {confirmedCount} 条。请先停止其生产者，或用 `mq-raft topic set {topic} --permission read` 拒绝发送，然后重新执行。',
   groupDeletionPending: '消费者组“{group}”的删除尚未同步到所有 Broker 组。',
   groupReplaced:
     '消费者组“{group}”在查询之后已被删除并重新创建，或刚刚同步到此 Broker 组。新的消费者组未被更改。',

@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { withoutJumps } from '../../protocol/fork-offsets.ts';
+import { discardedCount } from '../../protocol/requests/discards.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import type { Changes, ResetRequest } from '../api.ts';
 import { TextField } from '../fields.tsx';
@@ -11,7 +11,7 @@ import { useWords } from '../language.ts';
 import { Foreign, Table } from '../parts.tsx';
 import { typedTimeMs } from '../typed-time.ts';
 
-type Plan = Changes['planReset']['answer'];
+type Plan = Changes['reset']['asks'];
 type Kind = 'earliest' | 'latest' | 'time';
 
 export function ResetOffset({
@@ -33,11 +33,16 @@ export function ResetOffset({
   const ask = async (): Promise<void> => {
     const atMs = typedTimeMs(time, Date.now());
     const to: ResetRequest['to'] | null = kind !== 'time' ? kind : atMs === null ? null : { atMs };
-    if (to !== null) setPlan(await act.make('planReset', { group: consumerGroup, topic, to }));
+    if (to === null) return;
+    const intent = { group: consumerGroup, topic, to };
+    const answer = await act.make('planReset', intent);
+    setPlan(answer && { ...intent, ...answer });
   };
-  const run = async ({ queues, ids }: Plan): Promise<void> => {
-    const done = await act.make('reset', { group: consumerGroup, topic, queues, ids });
-    if (done !== null) setDone(true);
+  /** Shows what was done. A plan that was refused is outdated. */
+  const run = async (confirmed: Plan): Promise<void> => {
+    const done = await act.make('reset', confirmed);
+    setPlan(done && { ...confirmed, ...done });
+    setDone(done !== null);
   };
   /** Changing a choice discards the plan. */
   const choose = <Value,>(set: (value: Value) => void, value: Value): void => {
@@ -105,10 +110,9 @@ export function ResetOffset({
 function PlanTable({ plan }: { readonly plan: Plan['queues'] }): VNode {
   const words = useWords();
   const { reset } = words;
-  const difference = (from: number, to: number): string => {
-    if (from === to) return reset.same;
-    const count = withoutJumps(Math.abs(to - from));
-    return to < from ? reset.again(count) : reset.skipped(count);
+  const difference = ({ plan: counts }: Plan['queues'][number]): string => {
+    if (counts !== undefined && discardedCount(counts) > 0) return reset.skipped(counts);
+    return counts?.againCount ? reset.again(counts.againCount) : reset.same;
   };
   return (
     <Table
@@ -122,7 +126,7 @@ function PlanTable({ plan }: { readonly plan: Plan['queues'] }): VNode {
         },
         { title: reset.from, isNumber: true, cell: ({ from }) => countText(from, words) },
         { title: reset.target, isNumber: true, cell: ({ to }) => countText(to, words) },
-        { title: reset.change, cell: ({ from, to }) => difference(from, to) },
+        { title: reset.change, cell: difference },
       ]}
     />
   );

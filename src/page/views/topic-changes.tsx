@@ -4,8 +4,14 @@ import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { TopicDescription } from '../../protocol/broker-api.ts';
 import { MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
-import type { WithIds } from '../../protocol/requests/item-ids.ts';
+import {
+  type DiscardPlan,
+  discardedCount,
+  expiryOf,
+  totalDiscards,
+} from '../../protocol/requests/discards.ts';
 import { Confirmation, useAct } from '../act.tsx';
+import type { Questions } from '../api.ts';
 import type { GroupPurgePlan } from '../api-cluster.ts';
 import { AskFailed, ask, type Live } from '../ask.ts';
 import { CheckField, ChoiceField } from '../fields.tsx';
@@ -26,13 +32,7 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
   const { common, topics } = useWords();
   const act = useAct();
   const { edited, fields, warning } = useTopicSettings(current);
-  const [before] = useState({
-    queues: '',
-    type: '',
-    permission: String(current.permission),
-    min: durationInput(current.minRetentionMs),
-    max: durationInput(current.maxRetentionMs),
-  });
+  const [before] = useState(draftOf(current));
   const [draft, setDraft] = useState(before);
   const field = (name: keyof typeof before, label: string) => ({
     label,
@@ -45,6 +45,8 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
     (maxMs || Infinity) < (quantityOf('duration', before.max) || Infinity) ||
     minMs < quantityOf('duration', before.min);
   const warnings = keepsLess ? `${topics.keepsLess} ${warning}` : warning;
+  const max = isEdited('max') && { maxRetentionMs: maxMs };
+  const expiry = useExpiry(current, { ...edited, ...max });
   const save = async (): Promise<void> => {
     const order = {
       topic: current.topic,
@@ -54,9 +56,8 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
       ...(isEdited('queues') && { queueCount: quantityOf('count', draft.queues) }),
       ...(isEdited('permission') && { permission: Number(draft.permission) }),
       ...(isEdited('min') && { minRetentionMs: minMs }),
-      ...(isEdited('max') && { maxRetentionMs: maxMs }),
     };
-    if ((await act.make('topicEdit', { ...order, ...edited })) !== null) onClose();
+    if (await act.make('topicEdit', { ...order, ...max, ...edited, ...expiry.plan })) onClose();
   };
   return (
     <Confirmation
@@ -65,7 +66,7 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
       run={common.save}
       isDanger={warnings !== ''}
       word={warnings !== '' || isEdited('queues') ? current.topic : null}
-      onRun={() => void save()}
+      onRun={expiry.plan && (() => void save())}
       onClose={onClose}
     >
       <div class="fields">
@@ -86,77 +87,107 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
       </div>
       {isEdited('queues') && <p class="notice warn">{topics.keysMove}</p>}
       {warnings !== '' && <p class="notice warn">{warnings}</p>}
+      {expiry.shown}
     </Confirmation>
   );
+}
+
+function draftOf(topic: TopicDescription) {
+  return {
+    queues: '',
+    type: '',
+    permission: String(topic.permission),
+    min: durationInput(topic.minRetentionMs),
+    max: durationInput(topic.maxRetentionMs),
+  };
+}
+
+/** What the change of a maximum retention discards at once. `plan` is null until the broker has counted that. */
+function useExpiry(topic: TopicDescription, change: Parameters<typeof expiryOf>[1]) {
+  const { maxRetentionMs } = expiryOf(topic, change) ?? {};
+  const asks = { topic: topic.topic, maxRetentionMs: String(maxRetentionMs) };
+  const live = usePlan('discardPlan', maxRetentionMs ? asks : null);
+  if (!maxRetentionMs) return { plan: {}, shown: null };
+  const shown = <Answered live={live}>{(plan) => <Discards {...plan} />}</Answered>;
+  return { plan: live.answer && { confirmed: live.answer }, shown };
 }
 
 function permissionChoices(topics: Words['topics']) {
   return { 6: topics.readAndWrite, 4: topics.readOnly, 2: topics.writeOnly, 0: topics.closed };
 }
 
-type Plan = Pick<Live<readonly GroupPurgePlan[]>, 'answer' | 'error'> & WithIds;
+type Plan<Name extends keyof Questions> = Pick<Live<Questions[Name]['answer']>, 'answer' | 'error'>;
 
-/** Asks once: what is removed is what the operator has seen. */
-function usePurgePlan(topic: string): Plan {
-  const [plan, setPlan] = useState<Plan>({ answer: null, error: null });
+/** Asks once for each question: what is removed is what the operator has seen. */
+function usePlan<Name extends 'purgePlan' | 'discardPlan'>(
+  name: Name,
+  asks: Questions[Name]['asks'] | null,
+): Plan<Name> {
+  const key = JSON.stringify(asks);
+  const [plan, setPlan] = useState<Plan<Name> & { readonly key: string }>();
   useEffect(() => {
-    void ask('purgePlan', { topic }).then(
-      ({ plans, ids }) => setPlan({ answer: plans, ids, error: null }),
+    if (asks === null) return;
+    let isCurrent = true;
+    void ask(name, asks).then(
+      (answer) => isCurrent && setPlan({ key, answer, error: null }),
       (error: unknown) => {
         if (!(error instanceof AskFailed)) throw error;
-        setPlan({ answer: null, error: error });
+        if (isCurrent) setPlan({ key, answer: null, error });
       },
     );
-  }, [topic]);
-  return plan;
+    return () => {
+      isCurrent = false;
+    };
+  }, [name, key]);
+  return plan?.key === key ? plan : { answer: null, error: null };
+}
+
+function Discards({ discards }: DiscardPlan): VNode {
+  const { topics } = useWords();
+  return (
+    <>
+      {totalDiscards(discards).map((each) => (
+        <span class="detail" key={`${each.topic} ${each.group}`}>
+          <Foreign text={topics.discards(each.group, discardedCount(each), each)} />
+        </span>
+      ))}
+    </>
+  );
 }
 
 function Removed({
-  plan,
+  plans,
   withHeld,
-}: {
-  readonly plan: Plan;
+  discards,
+}: DiscardPlan & {
+  readonly plans: readonly GroupPurgePlan[];
   readonly withHeld: 'all' | 'delayed' | 'none';
 }): VNode {
-  const { settings, topics } = useWords();
-  const list = (plans: readonly GroupPurgePlan[]): VNode => {
-    const total = (of: (each: GroupPurgePlan) => number) =>
-      plans.reduce((sum, each) => sum + of(each), 0);
-    const groups = new Set(plans.flatMap((each) => each.groups.map(({ group }) => group)));
-    const unconsumedOf = (name: string) =>
-      total((each) => each.groups.find(({ group }) => group === name)?.unconsumedCount ?? 0);
-    const heldCount = total(
-      ({ delayedCount, openTransactionCount }) =>
-        (withHeld === 'none' ? 0 : delayedCount) + (withHeld === 'all' ? openTransactionCount : 0),
-    );
-    return (
-      <div class="notice warn">
-        {topics.removes(
-          total(({ messageCount }) => messageCount),
-          heldCount,
-        )}
-        {[...groups].map((group) => (
-          <span class="detail" key={group}>
-            <Foreign text={settings.unconsumed(group, unconsumedOf(group))} />
-          </span>
-        ))}
-      </div>
-    );
-  };
-  return <Answered live={plan}>{list}</Answered>;
+  const { topics } = useWords();
+  const total = (of: (each: GroupPurgePlan) => number) =>
+    plans.reduce((sum, each) => sum + of(each), 0);
+  const heldCount = total(
+    ({ delayedCount, openTransactionCount }) =>
+      (withHeld === 'none' ? 0 : delayedCount) + (withHeld === 'all' ? openTransactionCount : 0),
+  );
+  return (
+    <div class="notice warn">
+      {topics.removes(
+        total(({ messageCount }) => messageCount),
+        heldCount,
+      )}
+      <Discards discards={discards} />
+    </div>
+  );
 }
 
 export function PurgeTopic({ topic: { topic }, onClose }: Props): VNode {
   const { topics } = useWords();
-  const [act, plan] = [useAct(), usePurgePlan(topic)];
+  const [act, plan] = [useAct(), usePlan('purgePlan', { topic })];
   const [withDelayed, setWithDelayed] = useState(true);
   const run = async (): Promise<void> => {
-    const plans = (plan.answer ?? []).map(({ brokerGroup, beforeOffset }) => ({
-      brokerGroup,
-      beforeOffset,
-    }));
-    if ((await act.make('topicPurge', { topic, plans, withDelayed, ids: plan.ids })) !== null)
-      onClose();
+    const { ids, plans = [] } = plan.answer ?? {};
+    if ((await act.make('topicPurge', { topic, plans, withDelayed, ids })) !== null) onClose();
   };
   return (
     <Confirmation
@@ -172,17 +203,26 @@ export function PurgeTopic({ topic: { topic }, onClose }: Props): VNode {
       <div class="fields">
         <CheckField label={topics.withDelayed} value={withDelayed} onChange={setWithDelayed} />
       </div>
-      <Removed plan={plan} withHeld={withDelayed ? 'delayed' : 'none'} />
+      <Answered live={plan}>
+        {({ plans }) => (
+          <Removed
+            plans={plans}
+            discards={plans.flatMap((each) => each.confirmed?.discards ?? [])}
+            withHeld={withDelayed ? 'delayed' : 'none'}
+          />
+        )}
+      </Answered>
     </Confirmation>
   );
 }
 
 export function DeleteTopic({ topic: { topic }, onClose }: Props): VNode {
   const { topics } = useWords();
-  const [act, plan] = [useAct(), usePurgePlan(topic)];
+  const [act, contents] = [useAct(), usePlan('purgePlan', { topic })];
+  const plan = usePlan('discardPlan', contents.answer && { topic });
   const run = async (): Promise<void> => {
-    if ((await act.make('topicDelete', { topic, ids: plan.ids })) !== null)
-      location.hash = linkTo('topics');
+    const order = { topic, ids: contents.answer?.ids, confirmed: plan.answer ?? undefined };
+    if ((await act.make('topicDelete', order)) !== null) location.hash = linkTo('topics');
   };
   return (
     <Confirmation
@@ -195,7 +235,13 @@ export function DeleteTopic({ topic: { topic }, onClose }: Props): VNode {
       onClose={onClose}
     >
       <p>{topics.deleteIntro}</p>
-      <Removed plan={plan} withHeld="all" />
+      <Answered live={contents}>
+        {({ plans }) => (
+          <Answered live={plan}>
+            {({ discards }) => <Removed plans={plans} discards={discards} withHeld="all" />}
+          </Answered>
+        )}
+      </Answered>
     </Confirmation>
   );
 }

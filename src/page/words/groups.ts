@@ -1,5 +1,7 @@
 /** Texts for consumer groups, in both languages. */
+import { type DiscardCounts, discardedCount } from '../../protocol/requests/discards.ts';
 import { number, plural } from './counts.ts';
+import { statesEn, statesZh } from './discards.ts';
 
 export const groupsEn = {
   groups: {
@@ -60,8 +62,9 @@ export const groupsEn = {
     target: 'Then',
     change: 'Difference',
     again: (count: number) => `${plural(count, 'message')} again`,
-    skipped: (count: number) => `${plural(count, 'message')} skipped`,
-    same: 'no change',
+    skipped: (counts: DiscardCounts) =>
+      `${plural(discardedCount(counts), 'message')} skipped: ${statesEn(counts)}`,
+    same: 'nothing skipped or repeated',
     run: 'Reset',
     done: 'Offsets reset. The consumer group resumes from the new offsets.',
   },
@@ -120,8 +123,8 @@ export const groupsZh: typeof groupsEn = {
     target: '之后',
     change: '差异',
     again: (count) => `重新消费 ${number(count)} 条`,
-    skipped: (count) => `跳过 ${number(count)} 条`,
-    same: '不变',
+    skipped: (counts) => `跳过 ${number(discardedCount(counts))} 条：${statesZh(counts)}`,
+    same: '不跳过也不重复',
     run: '执行重置',
     done: '已完成，该组将从新位点继续。',
   },

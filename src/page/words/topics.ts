@@ -1,7 +1,9 @@
 /** Texts for topics, in both languages. */
 
+import type { DiscardCounts } from '../../protocol/requests/discards.ts';
 import type { TopicSetting } from '../../protocol/topic-settings.ts';
 import { number, plural } from './counts.ts';
+import { statesEn, statesZh } from './discards.ts';
 
 export const topicsEn = {
   topics: {
@@ -75,6 +77,8 @@ export const topicsEn = {
     withDelayed: 'Include delayed messages',
     delete: 'Delete',
     deleteIntro: 'This deletes the topic, its messages and its consumer offsets.',
+    discards: (group: string, count: number, counts: DiscardCounts) =>
+      `${plural(count, 'message')} that ${group === '' ? 'no consumer group has got' : `${group} has not consumed`}: ${statesEn(counts)}`,
     removes: (count: number, heldCount: number) =>
       `Removes ${plural(count, 'message')}${heldCount === 0 ? '' : `, and ${number(heldCount)} waiting`}.`,
   },
@@ -150,6 +154,8 @@ export const topicsZh: typeof topicsEn = {
     withDelayed: '包括定时消息',
     delete: '删除',
     deleteIntro: '将删除该主题、其消息以及所有消费者组的位点。',
+    discards: (group, count, counts) =>
+      `${group === '' ? '没有消费者组收到过' : `${group} 尚未消费`}的 ${number(count)} 条消息：${statesZh(counts)}`,
     removes: (count, heldCount) =>
       `将删除 ${number(count)} 条消息${heldCount === 0 ? '' : `，以及 ${number(heldCount)} 条等待中的消息`}。`,
   },

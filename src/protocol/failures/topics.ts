@@ -41,6 +41,14 @@ export const TOPICS = {
     'topicNotFound',
     'Topic "{topic}" was deleted and created again after it was looked up, or has only just reached this broker group. The new topic was not changed.',
   ],
+  discardsMore: [
+    'forbidden',
+    'Consumer group "{group}" would now lose {count} messages of topic "{topic}", and only {confirmedCount} were confirmed. Repeat the command to see and confirm a new plan.',
+  ],
+  topicHasMore: [
+    'forbidden',
+    'Deleting topic "{topic}" would now discard {count} messages where {confirmedCount} were confirmed. Stop its producers, or refuse them with `mq-raft topic set {topic} --permission read`, and repeat the command.',
+  ],
   groupDeletionPending: [
     'groupNotFound',
     'The deletion of consumer group "{group}" has not reached all broker groups yet.',

@@ -43,6 +43,7 @@ import {
 import { groupChange, groupDelete, groupDescribe, groupList, groupPut } from './consumer-groups.ts';
 import { deadLetterList, deadLetterReplay } from './dead-letters.ts';
 import type { AnswerOf, RequestForm, RequestOf } from './define-request.ts';
+import { discardPlan } from './discards.ts';
 import { exportSave, exportSurvey, queueRead } from './exports.ts';
 import { FAIL_OVER_REQUESTS } from './fail-over.ts';
 import { findByKey, findByPlace, groupsOfTopic, homeHost, queueProgress } from './find.ts';
@@ -152,6 +153,7 @@ const REQUESTS = [
   ...FAIL_OVER_REQUESTS,
   spanStates,
   spanReset,
+  discardPlan,
   subscriptionsTell,
   historyPut,
   spanList,

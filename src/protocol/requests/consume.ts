@@ -2,6 +2,7 @@
 
 import { CorruptionError } from '../../base/errors.ts';
 import { brokerError } from '../failures/errors.ts';
+import { LEVEL_OF } from '../level-of.ts';
 import { isNumberedHandle } from '../message/named-handle.ts';
 import { consumes, onGroup } from '../security/access.ts';
 import { SIZED, VARINT } from '../wire/protobuf-bytes.ts';
@@ -22,6 +23,7 @@ import { listOf, optional, orNull, word, writeText } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { idsIn, itemIds } from './item-ids.ts';
+import { resetCounts } from './resets.ts';
 
 export type MessageFilter = TagFilter | SqlFilter;
 
@@ -268,11 +270,21 @@ function targetOf(kind: string | undefined, value: number): ResetTarget {
   }
 }
 
+const queuePlan = {
+  ...resetCounts,
+  /** The reset ends whatever is unfinished before its offset, and never moves the consumer group back. */
+  isSkipping: field(20, flag),
+  /** Set in a skip to the end: the time of the plan. */
+  atMs: field(21, optional(u64)),
+};
+
 /** The first offset that the group has not been given yet, before and after the reset. */
 const queueReset = {
   queueId: field(1, u32),
   from: field(2, queueOffset),
   to: field(3, queueOffset),
+  /** Only if the request has `isPlan` or `confirmed`. */
+  plan: field(4, optional(message(queuePlan))),
 };
 
 const leftOut = { queues: field(1, list({ queueId: field(1, u32), owner: field(2, text) })) };
@@ -280,6 +292,7 @@ const leftOut = { queues: field(1, list({ queueId: field(1, u32), owner: field(2
 export const resetOffset = defineRequest('resetOffset', 24, {
   needs: ({ group }) => [onGroup(group, 'update')],
   fixedView: 'reset',
+  isLong: true,
   fields: {
     group: field(1, text),
     topic: field(2, text),
@@ -289,6 +302,12 @@ export const resetOffset = defineRequest('resetOffset', 24, {
     /** Answers with the result, but changes nothing. */
     dryRun: field(6, flag),
     actor: actorOfRequest(7),
+    /** The answer counts the messages, and can be confirmed. */
+    isPlan: field(8, optional(flag), { since: LEVEL_OF.plans }),
+    /** The plan for this request. It fixes the queues and their offsets, and bounds what may be skipped. */
+    confirmed: field(9, optional(message({ queues: field(1, list(queueReset)) })), {
+      since: LEVEL_OF.plans,
+    }),
     ids: itemIds(41),
   },
   answer: answer('offsetReset', 23, {

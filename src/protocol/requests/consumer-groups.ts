@@ -17,6 +17,7 @@ import {
 import { actorOfRequest } from './account.ts';
 import { optional, optionSince, orNull } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
+import { confirmedPlan } from './discards.ts';
 import { fixedRow, mergeGroupRows, withOwners } from './fixed-queues.ts';
 import { deleted, isForThisGroup, mergeDeleted } from './item-changes.ts';
 import { itemIds } from './item-ids.ts';
@@ -157,6 +158,7 @@ export const groupDelete = defineRequest('groupDelete', 45, {
     actor: actorOfRequest(4),
     isForThisGroup,
     ids: itemIds(41),
+    confirmed: confirmedPlan(42),
   },
   answer: answer('groupDeleted', 45, deleted),
   routeBy: 'everyGroup',

@@ -12,6 +12,7 @@ import {
 import { actorOfRequest } from './account.ts';
 import { optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { discardsOfPlan } from './discards.ts';
 import { itemIds } from './item-ids.ts';
 
 const purgePlan = {
@@ -31,6 +32,8 @@ const purgePlan = {
     6,
     optional(message({ url: field(1, text), keyFile: field(2, text), atMs: field(3, u64) })),
   ),
+  /** The losses of `groups` by state, to be sent back with the purge. Version 0.6.0 gives none, and checks none. */
+  confirmed: field(7, optional(message(discardsOfPlan))),
 };
 
 /** What a purge would remove. One plan for each broker group. */
@@ -54,6 +57,7 @@ export const topicPurge = defineRequest('topicPurge', 74, {
     beforeOffset: field(2, physicalOffset),
     withDelayed: field(3, flag),
     actor: actorOfRequest(4),
+    confirmed: field(5, optional(message(discardsOfPlan))),
     ids: itemIds(41),
   },
   answer: answer('topicPurged', 74, {}),

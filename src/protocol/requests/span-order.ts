@@ -16,6 +16,7 @@ import { actorOfRequest } from './account.ts';
 import { listOf, optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { itemIds } from './item-ids.ts';
+import { resetCounts } from './resets.ts';
 
 const ofGroup = { topic: field(1, text), topicId: field(2, text), group: field(3, text) };
 
@@ -105,9 +106,13 @@ export const spanReset = defineRequest('spanReset', 1021, {
     ...ofGroup,
     queues: field(4, list(queueReset)),
     actor: actorOfRequest(5),
+    /** Answers with the counts of each queue, and changes nothing. */
+    dryRun: field(6, optional(flag), { since: LEVEL_OF.plans }),
     ids: itemIds(41),
   },
-  answer: answer('spansReset', 1021, {}),
+  answer: answer('spansReset', 1021, {
+    queues: field(1, optional(list({ ...resetCounts, queueId: field(20, u32) }))),
+  }),
   routeBy: 'namedGroup',
 });
 

@@ -18,6 +18,7 @@ import {
 import { actorOfRequest } from './account.ts';
 import { optional, optionSince } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
+import { confirmedPlan } from './discards.ts';
 import { fixedRow, mergeTopicRows, messageCountIn, withOwners } from './fixed-queues.ts';
 import { followerOption } from './follower-reads.ts';
 import { deleted, isForThisGroup, mergeDeleted } from './item-changes.ts';
@@ -123,7 +124,13 @@ export const topicSet = defineRequest('topicSet', 25, {
 
 export const topicDelete = defineRequest('topicDelete', 16, {
   needs: ({ topic }) => [onTopic(topic, 'delete')],
-  fields: { topic: field(1, text), actor: actorOfRequest(2), isForThisGroup, ids: itemIds(41) },
+  fields: {
+    topic: field(1, text),
+    actor: actorOfRequest(2),
+    isForThisGroup,
+    ids: itemIds(41),
+    confirmed: confirmedPlan(42),
+  },
   answer: answer('topicDeleted', 16, deleted),
   routeBy: 'everyGroup',
   merge: mergeDeleted,
@@ -198,6 +205,8 @@ export const topicChange = defineRequest('topicChange', 42, {
     keepsUnconsumed: field(25, optionSince(LEVEL_OF.keepUnconsumed, flag)),
     ...declaredSettings,
     isForThisGroup,
+    /** What the maximum retention may discard at once. */
+    confirmed: confirmedPlan(42),
   },
   answer: answer('topicChanged', 42, {
     created: field(1, flag),

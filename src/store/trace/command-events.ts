@@ -110,6 +110,7 @@ export class CommandEvents {
         };
       case 'offsetSave': {
         const isPast = command.queueOffset > copy.queueOffset;
+        if (!isPast && command.keepsLater === true) return null;
         if (command.queueId !== copy.queueId || !this.#move(copy, command.group, isPast))
           return null;
         return { event: isPast ? 'passed' : 'rewound', group: command.group };

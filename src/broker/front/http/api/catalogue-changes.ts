@@ -16,7 +16,7 @@ import { TOKEN_VALIDITY_MS_MAX } from '../../../../protocol/security/access-toke
 import { mapTopicSettings } from '../../../../protocol/topic-settings.ts';
 import { type AnswerTo, BrokerError, type BrokerRequest } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
-import { type AnyChange, change, idsForm } from './change.ts';
+import { type AnyChange, change, confirmedForm, idsForm } from './change.ts';
 import type { PageSources } from './page-sources.ts';
 
 const user = z.string();
@@ -47,6 +47,7 @@ const FORMS = {
     permission: z.uint32().optional(),
     minRetentionMs: z.int().min(0).optional(),
     maxRetentionMs: z.int().min(0).optional(),
+    confirmed: confirmedForm,
     ...topicSettings,
   }),
   topicPurge: z.object({
@@ -54,10 +55,14 @@ const FORMS = {
     withDelayed: z.boolean(),
     ids: idsForm,
     plans: z.array(
-      z.object({ brokerGroup: z.string(), beforeOffset: z.int().min(0).transform(PhysicalOffset) }),
+      z.object({
+        brokerGroup: z.string(),
+        beforeOffset: z.int().min(0).transform(PhysicalOffset),
+        confirmed: confirmedForm,
+      }),
     ),
   }),
-  topicDelete: z.object({ topic: z.string(), ids: idsForm }),
+  topicDelete: z.object({ topic: z.string(), ids: idsForm, confirmed: confirmedForm }),
   settingSet: z.object({ key: z.string(), value: z.string(), isDryRun: z.boolean() }),
   groupUnsubscribe: z.object({
     group: z.string(),
@@ -195,8 +200,8 @@ function removingChanges(
     topicPurge: change<'topicPurge', Forms['topicPurge']>(
       FORMS.topicPurge,
       async ({ plans, ...order }, { actor }) => {
-        for (const { beforeOffset, brokerGroup } of plans) {
-          const request = { kind: 'topicPurge', ...order, beforeOffset, actor } as const;
+        for (const { brokerGroup, ...plan } of plans) {
+          const request = { kind: 'topicPurge', ...order, ...plan, actor } as const;
           await cluster.ask(brokerGroup, request, API_LIMITS.changeMs);
         }
         return {};

@@ -33,3 +33,26 @@ export const idsForm = z
     }),
   )
   .optional();
+
+const count = z.int().min(0);
+
+/** The counts that came with a plan. */
+export const discardCountsForm = z.object({
+  waitingCount: count,
+  inFlightCount: count,
+  blockedCount: count,
+  retriedCount: count,
+  repeatCount: count,
+  heldCount: count,
+});
+
+const discard = discardCountsForm.extend({
+  brokerGroup: z.string(),
+  topic: z.string(),
+  group: z.string(),
+  beforeOffset: count.optional(),
+});
+
+export const confirmedForm = z
+  .object({ discards: z.array(discard), storedBeforeMs: count.optional() })
+  .optional();

@@ -4,6 +4,7 @@
  */
 import * as z from 'zod';
 import { NODE_ID, NodeId, QueueOffset } from '../../../../base/units.ts';
+import { resetAsPlanned, resetQuestion } from '../../../../client/removal-calls.ts';
 import type { Changes } from '../../../../page/api.ts';
 import { ALLOWANCES } from '../../../../protocol/admin/admin-plan.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
@@ -13,7 +14,7 @@ import { DECISIONS, type OutgoingMessage, type ResetTarget } from '../../../comm
 import { chargedTo } from '../../quota-gate.ts';
 import { API_LIMITS } from '../limits.ts';
 import { catalogueChanges } from './catalogue-changes.ts';
-import { type AnyChange, change, idsForm } from './change.ts';
+import { type AnyChange, change, discardCountsForm, idsForm } from './change.ts';
 import type { PageSources } from './page-sources.ts';
 
 const QUEUES_MAX = 1_024;
@@ -51,17 +52,32 @@ const replay = z.object({
   runId: z.string().min(1).max(64),
 });
 
-const resetTarget = z.object({
+const resetIntent = z.object({
   group: z.string(),
   topic: z.string(),
-  to: z.union([z.enum(['earliest', 'latest']), z.object({ atMs: count })]),
+  to: z.union([
+    z.enum(['earliest', 'latest']).transform((kind): ResetTarget => ({ kind })),
+    z.object({ atMs: count }).transform(({ atMs }): ResetTarget => ({ kind: 'time', atMs })),
+  ]),
 });
 
-const resetOrder = z.object({
-  group: z.string(),
-  topic: z.string(),
+const queuePlan = discardCountsForm.extend({
+  againCount: count,
+  isSkipping: z.boolean(),
+  atMs: count.optional(),
+});
+
+const resetOrder = resetIntent.extend({
   queues: z
-    .array(z.object({ queueId: count, to: count, brokerGroup: z.string().optional() }))
+    .array(
+      z.object({
+        queueId: count,
+        from: offset,
+        to: offset,
+        plan: queuePlan,
+        brokerGroup: z.string().default(''),
+      }),
+    )
     .min(1)
     .max(QUEUES_MAX),
   ids: idsForm,
@@ -103,7 +119,7 @@ function messageOf(order: z.output<typeof testMessage>): OutgoingMessage {
 
 export function changeHandlers(sources: PageSources): Readonly<Record<keyof Changes, AnyChange>> {
   const { administer, cluster } = sources;
-  const { callMs, changeMs: timeoutMs } = API_LIMITS;
+  const { changeMs: timeoutMs } = API_LIMITS;
   return {
     ...catalogueChanges(sources),
     send: change<'send', typeof testMessage>(testMessage, async (order, { actor, principal }) => {
@@ -125,11 +141,9 @@ export function changeHandlers(sources: PageSources): Readonly<Record<keyof Chan
       const request = { kind: 'deadLetterReplay', ...order, ...rest } as const;
       return { outcomes: (await cluster.ask(brokerGroup, request, timeoutMs)).outcomes };
     }),
-    planReset: change<'planReset', typeof resetTarget>(resetTarget, async ({ to, ...target }) => {
-      const place: ResetTarget =
-        typeof to === 'string' ? { kind: to } : { kind: 'time', atMs: to.atMs };
-      const request = { kind: 'resetOffset', ...target, queueId: null, to: place, dryRun: true };
-      const { answer, silent } = await cluster.askAll({ ...request, kind: 'resetOffset' }, callMs);
+    planReset: change<'planReset', typeof resetIntent>(resetIntent, async (intent) => {
+      const question = resetQuestion({ ...intent, queueId: null });
+      const { answer, silent } = await cluster.askAll(question, API_LIMITS.listMs);
       const [away] = silent;
       if (away === undefined) return { queues: answer.queues, ids: answer.ids };
       const why = { message: away.why, reason: away.reason };
@@ -137,17 +151,13 @@ export function changeHandlers(sources: PageSources): Readonly<Record<keyof Chan
     }),
     reset: change<'reset', typeof resetOrder>(
       resetOrder,
-      async ({ queues, ...order }, { actor }) => {
+      async ({ queues, ids, ...intent }, { actor }) => {
         const [only = ''] = cluster.groups;
-        const done = [];
-        for (const { brokerGroup = only, queueId, to } of queues) {
-          const place = { queueId, to: { kind: 'offset', offset: to }, dryRun: false } as const;
-          const request = { kind: 'resetOffset', ...order, ...place, actor } as const;
-          const answer = await cluster.ask(brokerGroup, request, timeoutMs);
-          if (answer.queues.length === 0)
-            throw brokerError('queueMoving', { queueId, topic: order.topic });
-          done.push(...answer.queues.map((queue) => ({ ...queue, brokerGroup })));
-        }
+        const done = await resetAsPlanned(
+          { ...intent, queueId: null, actor },
+          { queues, ids },
+          (brokerGroup, request) => cluster.ask(brokerGroup || only, request, timeoutMs),
+        );
         return { queues: done };
       },
     ),

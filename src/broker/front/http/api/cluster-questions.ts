@@ -4,6 +4,7 @@ import { partsOf } from '../../../../client/every-group.ts';
 import { aboutTopics } from '../../../../client/with-ids.ts';
 import type {
   ClientRow,
+  ClusterQuestions,
   History,
   HistoryPoint,
   PlacementRow,
@@ -33,10 +34,7 @@ const RATE_UNITS_PER_MESSAGE = 1_000;
 export function clusterQuestions(
   sources: PageSources,
   shared: SharedAnswers,
-): Pick<
-  QuestionHandlers,
-  'clients' | 'history' | 'placement' | 'users' | 'quotas' | 'settings' | 'purgePlan'
-> {
+): Pick<QuestionHandlers, keyof ClusterQuestions> {
   const { cluster } = sources;
   return {
     clients: async ({ find = '', from, group = '', role = '', topic = '' }) => {
@@ -101,11 +99,23 @@ export function clusterQuestions(
   };
 }
 
-function planQuestions({ cluster }: PageSources): Pick<QuestionHandlers, 'settings' | 'purgePlan'> {
+function planQuestions({
+  cluster,
+}: PageSources): Pick<QuestionHandlers, 'settings' | 'purgePlan' | 'discardPlan'> {
   return {
     settings: async () => {
       const { answer, silent } = await cluster.askAll({ kind: 'settingList' }, callMs);
       return { settings: answer.settings, silent };
+    },
+    discardPlan: async ({ topic = '', maxRetentionMs }) => {
+      const [brokerGroup = ''] = cluster.groups;
+      const age = maxRetentionMs && { maxRetentionMs: Number(maxRetentionMs) };
+      const { kind: _, ...plan } = await cluster.ask(
+        brokerGroup,
+        { kind: 'discardPlan', topic, ...age },
+        listMs,
+      );
+      return plan;
     },
     purgePlan: async ({ topic = '' }) => {
       const { ids } = (await cluster.askAll(aboutTopics([topic]), callMs)).answer;

@@ -9,6 +9,7 @@
 import { unreachable } from '../../../../base/assert.ts';
 import { type LocalOffset, QueueOffset } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
 import { queueResets } from '../../../../store/state/features/consumers/queue-resets.ts';
@@ -308,9 +309,11 @@ function reset(sources: Sources, { group, topic }: Place, plan: ResetPlan): Outc
   const { state } = sources;
   const { resets, ends, also, actor, pulledElsewhere = [] } = plan;
   const why = reasonFields(sources, { cause: 'reset', actor });
+  const keepsLater = state.featureLevel >= LEVEL_OF.plans;
   const saves = resets.flatMap(({ queueId, from, to }): readonly Command[] => {
     const save = { kind: 'offsetSave', group, topic, queueId, queueOffset: to, ...why } as const;
     const { consumerOffset } = state.progress(group, topic, queueId);
+    if (ends.has(queueId) && keepsLater) return [{ ...save, isSkipping: true, keepsLater }];
     // A save forgets the deliveries at or above its offset, also those that are still on their way into the log.
     if (ends.has(queueId) && consumerOffset < to) return [{ ...save, isSkipping: true }];
     // A save at the same offset would skip the ordered messages that wait before it.
@@ -326,11 +329,27 @@ function reset(sources: Sources, { group, topic }: Place, plan: ResetPlan): Outc
   const queues = resets
     .filter(({ queueId }) => isUnsure || pulled.has(queueId) || isPending(queueId))
     .map(({ queueId, to }) => {
+      const queue = { group, topic, queueId };
+      if (ends.has(queueId))
+        return { queueId, queueOffset: keepsLater ? firstLeftFrom(state, queue, to) : to };
       // A member's next save would end the deliveries that it has passed.
-      const firstLeft = ends.has(queueId) ? to : firstLeftIn(state, { group, topic, queueId });
-      return { queueId, queueOffset: QueueOffset(Math.min(to, firstLeft)) };
+      return { queueId, queueOffset: QueueOffset(Math.min(to, firstLeftIn(state, queue))) };
     });
   return { commands: [...saves, ...pendingReset({ group, topic }, queues), ...also] };
+}
+
+/** No message from the offset up to the result is unfinished. */
+function firstLeftFrom(state: DerivedState, queue: GroupQueue, from: LocalOffset): LocalOffset {
+  const { deliveries, nextOffset, order } = state.inFlightOf(
+    queue.group,
+    queue.topic,
+    queue.queueId,
+  );
+  const delivered = deliveries.between(from, nextOffset)[0]?.queueOffset ?? nextOffset;
+  const first = order
+    .before(delivered)
+    .reduce((at, each) => Math.min(at, each.firstOffset), +delivered);
+  return QueueOffset(Math.max(from, first));
 }
 
 function pendingReset(

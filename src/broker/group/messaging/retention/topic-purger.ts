@@ -5,9 +5,13 @@
 
 import { assert } from '../../../../base/assert.ts';
 import { PhysicalOffset, type QueueOffset, type Term } from '../../../../base/units.ts';
-import type { Clock } from '../../../../io/clock.ts';
 import { worded } from '../../../../protocol/failures/reasons.ts';
 import { ACCOUNT_LIMITS } from '../../../../protocol/requests/account.ts';
+import {
+  type Discard,
+  discardedCount,
+  totalDiscards,
+} from '../../../../protocol/requests/discards.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../../raft/entry.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { PURGED } from '../../../../store/state/features/holds/commands.ts';
@@ -25,6 +29,7 @@ import {
 import { HOLDS } from '../../../common/limits/produce.ts';
 import { checkTopicName, liteHomeOf } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
+import { discardOf, endsOf, requireConfirmed } from '../../core/consume/discards.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { type Reason, reasonFields } from '../../core/leader/account-fields.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
@@ -114,7 +119,7 @@ export class TopicPurger {
   }
 
   async #plan({ topic, storedBeforeMs }: TopicPurgePlanRequest): Promise<PurgePlan> {
-    const { clock, state } = this.#context;
+    const { state } = this.#context;
     requireTopic(state, topic);
     const prefixes = [...prefixesOf(state, topic, storedBeforeMs ?? Number.POSITIVE_INFINITY)];
     const { holds } = state;
@@ -125,8 +130,16 @@ export class TopicPurger {
         holds.count(topic, HOLD_KIND.transaction) + holds.count(topic, HOLD_KIND.parked),
     };
     const beforeOffset = storedBeforeMs === undefined ? await this.#appliedEnd() : endOf(prefixes);
-    const groups = await lossesOf(clock, state, prefixes);
-    return { beforeOffset, ...counts, groups, ...archiveForUndo(this.#context) };
+    const discards = await discardsOf(this.#context, { topic, beforeOffset });
+    const groups = totalDiscards(discards.map((each) => ({ ...each, topic }))).map((each) => {
+      return {
+        group: each.group,
+        unconsumedCount: discardedCount(each),
+        inFlightCount: each.inFlightCount,
+      };
+    });
+    const undo = archiveForUndo(this.#context);
+    return { beforeOffset, ...counts, groups, confirmed: { discards }, ...undo };
   }
 
   async #appliedEnd(): Promise<PhysicalOffset> {
@@ -140,6 +153,8 @@ export class TopicPurger {
   async #purge(request: TopicPurgeRequest, signal: AbortSignal): Promise<void> {
     const { proposer, state } = this.#context;
     requireTopic(state, request.topic);
+    const { confirmed } = request;
+    if (confirmed) requireConfirmed(await discardsOf(this.#context, request), confirmed.discards);
     const cuts = cutsOf(state, request);
     const reason = { cause: 'purge', actor: request.actor } as const;
     const term = proposer.requireTerm();
@@ -316,35 +331,19 @@ function messageCountOf(state: DerivedState, { topic, beforeOffset }: Cut): numb
   }, 0);
 }
 
-/** The counts are upper bounds if only some of the messages that wait for their message group are purged. */
-async function lossesOf(
-  clock: Clock,
-  state: DerivedState,
-  prefixes: readonly QueuePrefix[],
-): Promise<PurgePlan['groups']> {
-  const purged = [...new Set(prefixes.map(({ topic }) => topic))];
-  const consumers = new Map(purged.map((topic) => [topic, new Set(groupsConsuming(state, topic))]));
-  const groups = new Set([...consumers.values()].flatMap((each) => [...each]));
-  const losses: PurgePlan['groups'][number][] = [];
-  await forEachInSlices(clock, [...groups].sort(), (group) => {
-    const loss = { group, unconsumedCount: 0, inFlightCount: 0 };
-    for (const { topic, queueId, end } of prefixes) {
-      if (consumers.get(topic)?.has(group) !== true) continue;
-      const { consumerOffset, inFlight, nextOffset, waitingCount } = state.progress(
-        group,
-        topic,
-        queueId,
-      );
-      const inFlightCount = inFlight.filter(({ queueOffset }) => queueOffset < end).length;
-      const openCount =
-        state.messageCount(topic, queueId, nextOffset, end) + inFlightCount + waitingCount;
-      loss.inFlightCount += inFlightCount;
-      loss.unconsumedCount += Math.min(
-        openCount,
-        state.messageCount(topic, queueId, consumerOffset, end),
-      );
-    }
-    if (loss.unconsumedCount > 0) losses.push(loss);
-  });
-  return losses;
+/** What each consumer group loses of the topic and of its lite topics. */
+async function discardsOf(
+  context: GroupContext,
+  { topic: parent, beforeOffset }: Cut,
+): Promise<readonly Discard[]> {
+  const { clock, state } = context;
+  const discards: Discard[] = [];
+  for (const topic of [parent, liteHomeOf(parent)]) {
+    const ends = endsOf(state, topic, ({ physicalOffset }) => physicalOffset >= beforeOffset);
+    await forEachInSlices(clock, groupsConsuming(state, topic), (group) => {
+      const discard = discardOf(context, { group, topic }, ends);
+      if (discardedCount(discard) > 0) discards.push(discard);
+    });
+  }
+  return discards;
 }

@@ -4,7 +4,8 @@ import { isReplacement } from '../../../../client/with-ids.ts';
 import type { Deleted } from '../../../../protocol/requests/item-changes.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { changed, decided, type Handler, type Handlers, read } from '../../core/leader/handlers.ts';
-import { fenced } from '../../core/metadata/item-ids.ts';
+import { fenced, requireSameItems } from '../../core/metadata/item-ids.ts';
+import { planDiscards, requirePlanned } from './discard-plans.ts';
 import { Groups } from './groups.ts';
 import { identify } from './identify.ts';
 import { describeIfKnown, Topics } from './topics.ts';
@@ -28,7 +29,7 @@ type TopicKind =
 
 export function metadataHandlers(
   context: GroupContext,
-): Handlers<TopicKind | GroupKind | 'topicRoute' | 'identify'> {
+): Handlers<TopicKind | GroupKind | 'topicRoute' | 'identify' | 'discardPlan'> {
   const topics = new Topics(context);
   return {
     topicPut: changed(
@@ -38,10 +39,11 @@ export function metadataHandlers(
       }),
       ({ created }) => created,
     ),
-    topicChange: read(async (request) => {
+    topicChange: read(async (request, call) => {
       if (request.isDryRun === true) {
         return { kind: 'topicChanged', created: false, topic: topics.preview(request) };
       }
+      await requirePlanned(context, { topic: request.topic }, request.confirmed, call);
       const created = await topics.change(request);
       return { kind: 'topicChanged', created, topic: topics.describe(request.topic) };
     }),
@@ -50,9 +52,15 @@ export function metadataHandlers(
       topic: await topics.setMinRetention(topic, minRetentionMs),
     })),
     topicDelete: changed(
-      async (request) => {
-        const remove = () =>
-          new Topics(fenced(context, request)).delete(request.topic, request.actor);
+      async (request, call) => {
+        const { actor, confirmed, topic } = request;
+        const remove = async () => {
+          const own = fenced(context, request);
+          // A repeat must not be refused for what the other broker groups have yet to delete.
+          if (context.state.topic(topic) !== null)
+            await requirePlanned(context, { topic }, confirmed, call);
+          return new Topics(own).delete(topic, actor);
+        };
         return { kind: 'topicDeleted', ...(await outcomeOf(remove)) };
       },
       ({ existed }) => existed,
@@ -71,6 +79,10 @@ export function metadataHandlers(
     identify: read(async (request, call) => ({
       kind: 'identified',
       ids: await identify(context, request, call),
+    })),
+    discardPlan: read(async ({ kind: _, ...question }, call) => ({
+      kind: 'discardsPlanned',
+      ...(await planDiscards(context, question, call)),
     })),
     ...groupHandlers(context),
   };
@@ -102,10 +114,16 @@ function groupHandlers(context: GroupContext): Handlers<GroupKind> {
       return { kind: 'groupChanged', created, group: await groups.describe(request.group) };
     }),
     groupDelete: changed(
-      async (request) => ({
-        kind: 'groupDeleted',
-        ...(await outcomeOf(() => groups.delete(request))),
-      }),
+      async (request, call) => {
+        const { confirmed, group } = request;
+        const remove = async () => {
+          requireSameItems(context, request);
+          if (context.state.group(group) !== null)
+            await requirePlanned(context, { group }, confirmed, call);
+          return groups.delete(request);
+        };
+        return { kind: 'groupDeleted', ...(await outcomeOf(remove)) };
+      },
       ({ existed }) => existed,
     ),
     groupList: read(async (_, { signal }) => ({

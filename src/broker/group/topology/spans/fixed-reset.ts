@@ -7,7 +7,9 @@ import { unreachable } from '../../../../base/assert.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { worded } from '../../../../protocol/failures/reasons.ts';
+import { discardedCount } from '../../../../protocol/requests/discards.ts';
 import type { WithIds } from '../../../../protocol/requests/item-ids.ts';
+import { sumOfResets } from '../../../../protocol/requests/resets.ts';
 import type { SpanResetRequest, SpanState } from '../../../../protocol/requests/span-order.ts';
 import type { TopicLayout } from '../../../../protocol/topic-layout.ts';
 import { spanReleaseOf } from '../../../../store/state/features/placement/span-releases.ts';
@@ -25,7 +27,18 @@ import { spanResetKey } from '../../core/leader/message-locks.ts';
 import { requireSameItems } from '../../core/metadata/item-ids.ts';
 import { linksBefore } from '../../core/metadata/span-links.ts';
 import type { QueueOwnership } from '../../messaging/pull/queue-ownership.ts';
-import { applyReset, isNow, queuesToReset } from '../../messaging/pull/reset-offset.ts';
+import { countReset } from '../../messaging/pull/reset-counts.ts';
+import {
+  type Aim,
+  afterOtherResets,
+  aimsOf,
+  applyReset,
+  isCounted,
+  isToEnd,
+  type Plan,
+  requireAsPlanned,
+  skips,
+} from '../../messaging/pull/reset-offset.ts';
 import { firstAmbiguous } from '../../messaging/pull/reused-offsets.ts';
 import { requireLayout } from './span-states.ts';
 
@@ -55,7 +68,8 @@ export async function resetFixed(
 ): Promise<AnswerTo<ResetOffsetRequest>> {
   const { group, topic, to } = request;
   const lane = { group, topic, topicId: layout.placement.topicId };
-  const queueIds = queuesToReset(context.state, request);
+  const aims = aimsOf(context.state, request);
+  const queueIds = [...aims.keys()];
   return context.locks.withLock(`reset of ${group} ${topic}`, async () => {
     requireCaller(signal);
     const { queues: layouts } = requireLayout(context.state, lane);
@@ -66,27 +80,50 @@ export async function resetFixed(
     const chains = await chainsOf(context, lane, queueIds, to);
     requireCaller(signal);
     requireSameItems(context, request);
-    const plans = chains.map((chain) => planOf(chain, to, context.time.nowMs()));
-    for (const wave of request.dryRun ? [] : ([0, 1] as const)) {
-      const brokerGroups = new Set(plans.flatMap(({ waves }) => waves[wave]));
-      const asked = [...brokerGroups].map((brokerGroup) => {
-        const there = plans.filter(({ waves }) => waves[wave].includes(brokerGroup));
-        const queues = there.map(({ part }) => part);
-        return ask(context, brokerGroup, {
+    const nowMs = context.time.nowMs();
+    const moves = chains.map((chain) => moveOf(chain, aims));
+    const toEnd = isToEnd(request, moves, nowMs);
+    const plans = moves.map((move) => planOf(move, toEnd, nowMs));
+    const askSpans = (asked: readonly QueuePlan[], waves: readonly (0 | 1)[], dryRun?: true) => {
+      const groupsOf = (plan: QueuePlan) => waves.flatMap((wave) => plan.waves[wave]);
+      const calls = [...new Set(asked.flatMap(groupsOf))].map((brokerGroup) =>
+        ask(context, brokerGroup, {
           kind: 'spanReset',
           ...lane,
-          queues,
+          queues: asked
+            .filter((plan) => groupsOf(plan).includes(brokerGroup))
+            .map(({ part }) => part),
           actor: request.actor,
           ids: chains.flat().find((span) => span.brokerGroup === brokerGroup)?.ids,
-        });
-      });
-      await Promise.all(asked);
-    }
+          ...(dryRun && { dryRun }),
+        }),
+      );
+      return Promise.all(calls);
+    };
+    const answers = isCounted(request) ? await askSpans(plans, [0, 1], true) : [];
+    const counts = answers.flatMap((answer) => answer.queues ?? []);
+    const countsOf = ({ queueId }: Part) =>
+      sumOfResets(counts.filter((each) => each.queueId === queueId));
+    const parts = plans.map(({ part }) => part);
+    requireAsPlanned(request, parts, counts);
+    requireCaller(signal);
+    // A queue that has finished all before a confirmed skip is left alone.
+    const due = plans.filter(
+      ({ from, part }) =>
+        !part.isSkipping || from <= part.resetTo || discardedCount(countsOf(part)) > 0,
+    );
+    for (const wave of request.dryRun ? [] : ([0, 1] as const)) await askSpans(due, [wave]);
     const queues = plans.map(({ from, part }) => {
+      const { isSkipping, queueId, resetEpoch, resetTo } = part;
       // A span that has begun meanwhile did not get the reset.
-      if (requireLayout(context.state, lane).queues[part.queueId]?.open?.epoch !== part.resetEpoch)
-        throw queueIsMoving(topic, part.queueId);
-      return { queueId: part.queueId, from: QueueOffset(from), to: QueueOffset(part.resetTo) };
+      if (requireLayout(context.state, lane).queues[queueId]?.open?.epoch !== resetEpoch)
+        throw queueIsMoving(topic, queueId);
+      return {
+        queueId,
+        from: QueueOffset(from),
+        to: QueueOffset(isSkipping ? Math.max(from, resetTo) : resetTo),
+        ...(isCounted(request) && { plan: { ...countsOf(part), isSkipping } }),
+      };
     });
     return { kind: 'offsetReset', queues, leftOut: { queues: leftOut } };
   });
@@ -132,14 +169,18 @@ function queueIsMoving(topic: string, queueId: number): BrokerError {
   return brokerError('queueMoving', { queueId, topic });
 }
 
-function planOf(chain: readonly ResetSpan[], target: ResetTarget, nowMs: number): QueuePlan {
+function moveOf(chain: readonly ResetSpan[], aims: ReadonlyMap<number, Aim>) {
   const last = chain.at(-1)!; // the owner has a span
+  const aim = aims.get(last.queueId)!; // only those queues were asked for
   const firstBy = (name: 'min' | 'nextOffset' | 'atTime'): number =>
     (chain.find((span) => span[name] < span.end) ?? last)[name];
-  const from = firstBy('nextOffset');
-  const resetTo = offsetOf(target, firstBy('min'), last.end, firstBy('atTime'));
-  const isEnd = target.kind === 'offset' && resetTo === last.end;
-  const isSkipping = isNow(target, nowMs) || isEnd || resetTo > from;
+  const to = offsetOf(aim.to, firstBy('min'), last.end, firstBy('atTime'));
+  return { aim, chain, last, from: firstBy('nextOffset'), to, end: last.end };
+}
+
+function planOf(move: ReturnType<typeof moveOf>, toEnd: boolean, nowMs: number): QueuePlan {
+  const { aim, chain, from, last, to: resetTo } = move;
+  const isSkipping = skips(aim, move, toEnd);
   const resetId = Math.max(Math.floor(nowMs), ...chain.map((span) => span.resetId + 1));
   const isPulled = chain.some(({ pulling }) => pulling?.isPulled === true);
   // Only this group delivers now. It must stop before an earlier span starts again, and must hold the later spans back
@@ -185,52 +226,65 @@ async function ask<R extends BrokerRequest>(
   }
 }
 
-/** Applies this broker group's part of a reset. */
+/** Applies or counts this broker group's part of a reset. */
 export async function resetSpans(
   context: GroupContext,
   ownership: QueueOwnership,
   request: SpanResetRequest,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<AnswerTo<SpanResetRequest>> {
   const { locks, metadata, state, wake } = context;
   const { group, topic } = request;
   requireLayout(state, request);
+  if (request.dryRun) {
+    const plan = localPlan(context, request, newParts(context, request));
+    const counts = await countReset(context, plan, signal);
+    const queues = plan.resets.map(({ queueId }, at) => ({ ...counts[at]!, queueId })); // one for each
+    return { kind: 'spansReset', queues };
+  }
   await metadata.groupForReceive(group);
   const apply = async (): Promise<void> => {
-    const { queues: layouts } = requireLayout(state, request);
-    const queues = [...new Map(request.queues.map((each) => [each.queueId, each])).values()].filter(
-      ({ queueId, resetId }) =>
-        (layouts[queueId]?.own.length ?? 0) > 0 &&
-        resetId > spanReleaseOf(state.tables, group, topic, queueId).resetId,
-    );
+    const queues = newParts(context, request);
     if (queues.length === 0) return;
-    const also = [{ kind: 'spanReset', group, topic, queues }] as const;
-    await applyReset(context, ownership, request, () => {
+    const planNow = (): Plan => {
       requireCaller(signal);
-      const resets = queues.map(({ isSkipping, queueId, resetTo }) => {
-        const { min, next } = state.queueRange(topic, queueId);
-        const local = state.shownQueue(topic, queueId).local(resetTo);
-        const from = state.inFlightOf(group, topic, queueId).nextOffset;
-        // Only a repeated reset goes forward without saying so. It may be older than a restore, and than the messages here.
-        const toMax = isSkipping
-          ? next
-          : Math.max(from, firstAmbiguous(context, { group, topic, queueId }));
-        return { queueId, from, to: QueueOffset(Math.max(min, Math.min(local, next, toMax))) };
-      });
-      const skipping = resets.filter(({ from, to }, at) => queues[at]?.isSkipping || to > from);
-      const ends = new Map(skipping.map(({ queueId, to }) => [queueId, to]));
-      const pulledElsewhere = queues.flatMap(({ isPulled, queueId }) => (isPulled ? queueId : []));
-      return {
-        group,
-        topic,
-        resets,
-        ends,
-        allUntilMs: null,
-        also,
-        pulledElsewhere,
-        actor: request.actor,
-      };
-    });
+      return localPlan(context, request, queues);
+    };
+    await afterOtherResets(context, request, () => applyReset(context, ownership, planNow));
   };
   await locks.withLock(spanResetKey(group, topic), apply).finally(() => wake(group, topic));
+  return { kind: 'spansReset' };
+}
+
+/** The parts for queues that have a span here, and have not had this reset. */
+function newParts({ state }: GroupContext, request: SpanResetRequest): readonly Part[] {
+  const { queues: layouts } = requireLayout(state, request);
+  return [...new Map(request.queues.map((each) => [each.queueId, each])).values()].filter(
+    ({ queueId, resetId }) =>
+      (layouts[queueId]?.own.length ?? 0) > 0 &&
+      resetId > spanReleaseOf(state.tables, request.group, request.topic, queueId).resetId,
+  );
+}
+
+function localPlan(
+  context: GroupContext,
+  { actor, group, topic }: SpanResetRequest,
+  queues: readonly Part[],
+): Plan {
+  const { state } = context;
+  const resets = queues.map(({ isSkipping, queueId, resetTo }) => {
+    const { min, next } = state.queueRange(topic, queueId);
+    const local = state.shownQueue(topic, queueId).local(resetTo);
+    const from = state.inFlightOf(group, topic, queueId).nextOffset;
+    // Only a repeated reset goes forward without saying so. It may be older than a restore, and than the messages here.
+    const toMax = isSkipping
+      ? next
+      : Math.max(from, firstAmbiguous(context, { group, topic, queueId }));
+    return { queueId, from, to: QueueOffset(Math.max(min, Math.min(local, next, toMax))) };
+  });
+  const skipping = resets.filter(({ from, to }, at) => queues[at]?.isSkipping || to > from);
+  const ends = new Map(skipping.map(({ queueId, to }) => [queueId, to]));
+  const pulledElsewhere = queues.flatMap(({ isPulled, queueId }) => (isPulled ? queueId : []));
+  const also = [{ kind: 'spanReset', group, topic, queues }] as const;
+  return { group, topic, resets, ends, allUntilMs: null, also, pulledElsewhere, actor };
 }

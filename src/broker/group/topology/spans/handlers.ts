@@ -33,10 +33,9 @@ export function spanHandlers(
       const ids = withPulling && state.group(group) !== null && { ids: idsOf(context, { group }) };
       return { kind: 'spanStates', spans, ...ids };
     }),
-    spanReset: read(async (request, { signal }) => {
-      await resetSpans(fenced(context, request), ownership, request, signal);
-      return { kind: 'spansReset' };
-    }),
+    spanReset: read((request, { signal }) =>
+      resetSpans(fenced(context, request), ownership, request, signal),
+    ),
     subscriptionsTell: read(async (request) => ({
       kind: 'subscriptionsTold',
       missed: await recordSubscriptions(context, request),

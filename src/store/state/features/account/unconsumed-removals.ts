@@ -204,6 +204,18 @@ export function closeTopicAccounts(tables: Tables, topic: Topic, occasion: Occas
   tables.topicAccounts.drop(topicNumber);
 }
 
+/** What {@link closeTopicAccounts} would record for a topic that no consumer group reads; 0 for any other. */
+export function unreadCountOf(tables: Tables, topic: Topic): number {
+  const { number: topicNumber } = topic;
+  const isRead =
+    tables.groupAccounts.groupsOf(topicNumber, '', 1).length > 0 ||
+    unread(tables, topic).length === 0;
+  return (isRead ? [] : queuesWithBacklog(tables, topicNumber)).reduce((sum, queueId) => {
+    const { min, next } = tables.queues.range(topicNumber, queueId);
+    return sum + unfinished(tables, { topicNumber, group: NOBODY, queueId }, min, next).count;
+  }, 0);
+}
+
 /** Call this before the group is deleted. It keeps its account in the topics where its offsets are `kept`. */
 export function closeGroupAccounts(
   tables: Tables,

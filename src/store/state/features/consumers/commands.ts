@@ -128,6 +128,8 @@ const offsetSaveFormat = commandFormat('offsetSave', 7, {
   actor: actorField(7),
   /** Whether the group's deliveries and waiting messages below the offset are forgotten too. */
   isSkipping: field(8, optional(flag), { since: LEVEL_OF.account }),
+  /** With `isSkipping`: a group that has passed the offset stays where it is, with its later deliveries. */
+  keepsLater: field(9, optional(flag), { since: LEVEL_OF.plans }),
 });
 
 export interface OffsetSavedResult {
@@ -144,7 +146,13 @@ export const offsetSave = defineCommand(offsetSaveFormat, {
     const key = { group, topicNumber: topic.number, queueId };
     if (atMs !== undefined) tables.calendar.pass(atMs);
     const known = tables.groupAccounts.turn(key);
-    const moved = tables.consumerOffsets.reset(key, command.queueOffset, range, command.isSkipping);
+    const { consumerOffsets: offsets } = tables;
+    const { isSkipping, keepsLater, queueOffset } = command;
+    const stays = keepsLater === true && offsets.position(key, range.min).nextOffset > queueOffset;
+    const moved = stays
+      ? { passed: offsets.unfinished(key, range.min, queueOffset), rewoundCount: 0 }
+      : offsets.reset(key, queueOffset, range, isSkipping);
+    if (stays) offsets.dropBefore(key, queueOffset);
     const account = known ?? tables.groupAccounts.turn(key);
     const occasion = cause === undefined ? null : occasionOf(tables, command, cause, place);
     if (account !== null) countMoved(tables, key, account, moved, occasion);

@@ -1,0 +1,80 @@
+/** Counts what a consumer group would lose, and refuses a change that loses more than its confirmed plan (ADR-36). */
+
+import { QueueOffset } from '../../../../base/units.ts';
+import { brokerError } from '../../../../protocol/failures/errors.ts';
+import {
+  type Discard,
+  type DiscardCounts,
+  discardedCount,
+  NO_DISCARDS,
+  sumOfDiscards,
+  type TotalDiscard,
+  totalDiscards,
+} from '../../../../protocol/requests/discards.ts';
+import type { DerivedState, QueueUnit } from '../../../../store/state/derived-state.ts';
+import type { GroupQueue } from '../messages/queues.ts';
+
+/** The group's unfinished messages before the offset. Their sum comes from the function that the account uses. */
+export function unfinishedBefore(
+  state: DerivedState,
+  { group, topic, queueId }: GroupQueue,
+  end: QueueOffset,
+): DiscardCounts {
+  const key = { group, topicNumber: state.topicNumber(topic), queueId };
+  const { min } = state.queueRange(topic, queueId);
+  const countBefore = (at: number) =>
+    state.tables.consumerOffsets.unfinished(key, min, QueueOffset(at)).count;
+  const { deliveries, nextOffset } = state.inFlightOf(group, topic, queueId);
+  const passedCount = countBefore(Math.min(end, nextOffset));
+  const inFlightCount = deliveries.between(min, end).length;
+  const waitingCount = end > nextOffset ? countBefore(end) - passedCount : 0;
+  return { ...NO_DISCARDS, waitingCount, inFlightCount, blockedCount: passedCount - inFlightCount };
+}
+
+/** @param ends by queue id */
+export function discardOf(
+  { groupId: brokerGroup, state }: { readonly groupId: string; readonly state: DerivedState },
+  { group, topic }: Pick<GroupQueue, 'group' | 'topic'>,
+  ends: readonly QueueOffset[],
+): Discard {
+  const counts = ends.map((end, queueId) =>
+    unfinishedBefore(state, { group, topic, queueId }, end),
+  );
+  return { brokerGroup, topic, group, ...sumOfDiscards(counts) };
+}
+
+/** For each queue of the topic, its first message that is kept. */
+export function endsOf(
+  state: DerivedState,
+  topic: string,
+  isKept: (unit: QueueUnit) => boolean,
+): readonly QueueOffset[] {
+  return Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, queueId) =>
+    state.firstMessage(topic, queueId, isKept),
+  );
+}
+
+/**
+ * A running consumer moves messages from one state to another, and a queue may move to another broker group. So only the
+ * number of different messages is compared, for each topic and consumer group.
+ * @throws BrokerError forbidden
+ */
+export function requireConfirmed(
+  now: readonly TotalDiscard[],
+  confirmed: readonly TotalDiscard[],
+  reason: 'discardsMore' | 'topicHasMore' = 'discardsMore',
+): void {
+  const keyOf = ({ group, topic }: TotalDiscard) => `${topic} ${group}`;
+  const differentCount = (counts: DiscardCounts) => discardedCount(counts) - counts.repeatCount;
+  const allowed = new Map(
+    totalDiscards(confirmed).map((each) => [keyOf(each), differentCount(each)]),
+  );
+  for (const each of totalDiscards(now)) {
+    const [count, confirmedCount] = [differentCount(each), allowed.get(keyOf(each)) ?? 0];
+    if (count <= confirmedCount) continue;
+    const { group, topic } = each;
+    throw group === '' || reason === 'topicHasMore'
+      ? brokerError('topicHasMore', { topic, count, confirmedCount })
+      : brokerError('discardsMore', { group, topic, count, confirmedCount });
+  }
+}
