@@ -3,7 +3,16 @@
 import { KIB } from '../../../src/base/sizes.ts';
 import type { PurgePlan, QueueReset, ResetTarget } from '../../../src/broker/common/broker-api.ts';
 import type { Located } from '../../../src/client/every-group.ts';
+import {
+  type ResetIntent,
+  type ResetPlan,
+  resetAsPlanned,
+  resetQuestion,
+} from '../../../src/client/removal-calls.ts';
+import { BrokerError } from '../../../src/protocol/broker-api.ts';
+import { hasReason } from '../../../src/protocol/failures/reasons.ts';
 import { replays as replayRows } from '../../../src/store/state/features/dead-letters/replay-table.ts';
+import { CONFIRMED_PLANS, watchPlan } from '../account/plans.ts';
 import type { Decision, Interval, Send } from '../model/facts.ts';
 import { ABILITY, type Feature, type Stage } from './feature.ts';
 import { KEEPING, letExpire } from './keeping.ts';
@@ -115,15 +124,38 @@ export async function makeTopicAnew(stage: Stage): Promise<boolean> {
 export function purge(stage: Stage, topic: string, withDelayed: boolean, only?: string) {
   const { operator } = stage;
   return decide(stage, { kind: 'purge', topic, withDelayed }, async () => {
+    const judge = stage.has(CONFIRMED_PLANS) ? watchPlan(stage, 'purge', topic) : null;
     const planned = await operator.ask({ kind: 'topicPurgePlan', topic }, only);
     const plans: readonly Located<PurgePlan>[] = planned?.plans ?? [];
-    let isPurged = false;
-    for (const { beforeOffset, brokerGroup = only } of plans) {
+    let purgedCount = 0;
+    for (const { beforeOffset, brokerGroup = only, confirmed } of plans) {
       const request = { kind: 'topicPurge', topic, beforeOffset, withDelayed } as const;
-      if ((await operator.askById(request, brokerGroup)) !== null) isPurged = true;
+      const change = { ...request, ...(judge && { confirmed }) };
+      if ((await operator.askById(change, brokerGroup)) !== null) purgedCount++;
     }
-    return isPurged;
+    if (purgedCount === plans.length)
+      judge?.(plans.flatMap((each) => each.confirmed?.discards ?? []));
+    return purgedCount > 0;
   });
+}
+
+/** As the command line does. @returns null: a broker group has refused */
+async function resetByPlan(stage: Stage, intent: ResetIntent): Promise<ResetPlan | null> {
+  const { operator } = stage;
+  const { group, topic } = intent;
+  const judge = watchPlan(stage, 'reset', topic);
+  const plan = await operator.ask(resetQuestion(intent));
+  if (plan === null) return null;
+  try {
+    const queues = await resetAsPlanned(intent, plan, async (brokerGroup, request) => {
+      return (await operator.askById(request, brokerGroup)) ?? { queues: [] };
+    });
+    judge(plan.queues.flatMap((each) => (each.plan ? { group, topic, ...each.plan } : [])));
+    return { queues };
+  } catch (error) {
+    if (error instanceof BrokerError && hasReason(error, 'queueMoving')) return null;
+    throw error;
+  }
 }
 
 /** @param beforeMs messages that were stored before this time are skipped */
@@ -137,7 +169,9 @@ export function resetGroup(
   return decide(stage, { kind: 'reset', group, topic, beforeMs, to }, async () => {
     const request = { group, topic, queueId, to: target, dryRun: false };
     const fromMs = ledger.nowMs();
-    const answer = await operator.askById({ kind: 'resetOffset', ...request });
+    const answer = stage.has(CONFIRMED_PLANS)
+      ? await resetByPlan(stage, request)
+      : await operator.askById({ kind: 'resetOffset', ...request });
     // The offsets of a topic that was converted also exist in the queues that it has left behind.
     const isEverywhere = ledger.fixingOf(topic, fromMs, ledger.nowMs())?.isNew === true;
     const queues: readonly Located<QueueReset>[] = answer?.queues ?? [];

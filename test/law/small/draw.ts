@@ -1,5 +1,7 @@
 /** How a seed draws a small world: a plot, the consumers and messages that it needs, and further actions at any place. */
+
 import { Prng } from '../../prng.ts';
+import { CONFIRMED_PLANS } from '../account/plans.ts';
 import { POISON } from '../clients/application.ts';
 import { DROPPED_MOVES, FILED_MOVES, RELAY_NAMES } from '../clients/classic-pulling.ts';
 import { GO_CONSUMERS } from '../clients/classic-wire.ts';
@@ -115,7 +117,9 @@ export function smallScriptOf(seed: number): SmallScript {
   const isSpared = random.chance(1, 2);
   while (steps.actionCount < Math.min(count, ACTION_COUNT.max))
     steps[isSpared ? 'act' : 'insert'](others);
-  return { seed, shape, features, steps: steps.steps() };
+  // The others reset as RocketMQ's tools do.
+  const plans = seed % 3 === 0 ? [] : [CONFIRMED_PLANS];
+  return { seed, shape, features: [...features, ...plans], steps: steps.steps() };
 }
 
 function habitsOf(
