@@ -290,8 +290,8 @@ suite('the leader', () => {
 });
 
 suite('without a leader', () => {
-  async function openMember() {
-    const scene = await openScene();
+  async function openMember(mode?: 'off') {
+    const scene = await openScene(mode);
     const { replica, status } = scene;
     const membership = bootstrapMembership([{ nodeId: NodeId('n3'), raftAddress: 'follower' }]);
     Object.assign(status, { membership: { ...replica.status().membership, membership } });
@@ -324,15 +324,15 @@ suite('without a leader', () => {
   test('a node certificate lapses on the client ports like a user, and not among peers', async () => {
     const { gate, loseLeader, pass } = await openMember();
     const holder = gate.principalOf(null, '10.0.0.1:1', { role: 'node', name: 'n9' });
-    const ask = (purpose: 'any' | 'read') => () =>
+    const ask = (purpose: 'read' | 'route') => () =>
       gate.require(holder, [onTopic(TOPIC, 'sub')], STATUS, purpose);
-    ask('any')();
+    ask('read')();
     await loseLeader();
     await pass(STALE_MS);
-    throws(ask('any'), { code: 'timeout' });
-    ask('read')();
-    await pass(UNCONFIRMED_MS_MAX);
     throws(ask('read'), { code: 'timeout' });
+    ask('route')();
+    await pass(UNCONFIRMED_MS_MAX);
+    throws(ask('route'), { code: 'timeout' });
     const peer = { kind: 'node', isPeer: true } as const;
     gate.require(peer, 'operator', STATUS);
     gate.requireNode(peer, { kind: 'replicate' });
@@ -365,17 +365,38 @@ suite('without a leader', () => {
     match(await ask('alice', STATUS), TRY_AGAIN);
   });
 
-  test('reads last as documented, diagnosis for ever, and nothing else', async () => {
-    const { ask, catchUp, leader, loseLeader, pass, replica } = await openMember();
+  test('under enforce, a member that is cut off shows no message after the usual bound', async () => {
+    const { ask, catchUp, leader, loseLeader, pass } = await openMember();
     await sendNumbered(leader, 1);
     catchUp();
     await loseLeader();
     await pass(STALE_MS);
+    match(await ask('alice', pullAt(0)), TRY_AGAIN);
+  });
+
+  test('without enforce, reads last as long as the setting says', async () => {
+    const { ask, loseLeader, pass } = await openMember('off');
     const read = { ...DESCRIBE, allowsFollower: true };
+    await loseLeader();
+    await pass(STALE_MS);
     equal(await ask('alice', read), 'topic');
-    match(await ask('alice', DESCRIBE), TRY_AGAIN);
     await pass(UNCONFIRMED_MS_MAX);
     match(await ask('alice', read), TRY_AGAIN);
+  });
+
+  test('routes last as documented, diagnosis for ever, and nothing else', async () => {
+    const { ask, catchUp, gate, leader, loseLeader, pass, principalOf, replica } =
+      await openMember();
+    await sendNumbered(leader, 1);
+    catchUp();
+    await loseLeader();
+    await pass(STALE_MS);
+    const purpose = purposeOf({ kind: 'topicRoute' } as BrokerRequest);
+    const route = () => gate.require(principalOf('alice'), 'anyUser', STATUS, purpose);
+    route();
+    match(await ask('alice', DESCRIBE), TRY_AGAIN);
+    await pass(UNCONFIRMED_MS_MAX);
+    throws(route, { code: 'timeout' });
     equal(await ask('alice', STATUS), 'status');
     match(await ask('stranger', STATUS), /^timeout: .* According to its copy: There is no user/);
     replica.setLeader(LEADER);

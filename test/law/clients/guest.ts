@@ -33,7 +33,7 @@ export class Guest {
     this.#grpc = new GrpcWire(program, { clientType: 1, publishing: { topics: [] } }, []);
   }
 
-  async attempt(what: Attempt['what'], nodeId: NodeId): Promise<Omit<Attempt, 'isLeaderless'>> {
+  async attempt(what: Attempt['what'], nodeId: NodeId): Promise<Attempt> {
     const { program } = this;
     const askedMs = program.nowMs;
     const { bornMs = askedMs, isServed, words } = await this.#ask(what, nodeId);

@@ -127,7 +127,7 @@ async function visit(stage: Stage, isMissed: boolean): Promise<boolean> {
     const programs = startGuest(stage, number, grant, groups);
     await timeline.sleep(random.below(STAY_MS_MAX));
     await revoke(stage, grant, isMissed ? groups.at(-1) : undefined);
-    await timeline.sleep(grant.boundMs.leaderlessPull + INSISTS_MS);
+    await timeline.sleep(watchedMs(grant) + INSISTS_MS);
     for (const program of programs) program.kill();
   }
   await operator.ask({ kind: 'topicDelete', topic: user });
@@ -146,7 +146,7 @@ function startGuest(stage: Stage, number: number, grant: Grant, groups: readonly
     return random.pick(memberIds);
   };
   const tryOnce = async (what: Attempt['what']): Promise<void> => {
-    const attempt = await attemptOf(stage, guest, what, anyNode());
+    const attempt = await guest.attempt(what, anyNode());
     saw(`guest ${what} ${attempt.outcome}`);
     judgeAttempt(ledger, grant, attempt);
   };
@@ -157,17 +157,15 @@ function startGuest(stage: Stage, number: number, grant: Grant, groups: readonly
   return [guest.program, host.program];
 }
 
-async function attemptOf({ cluster }: Stage, guest: Guest, what: Attempt['what'], nodeId: NodeId) {
-  const hasNoLeader = () => cluster.node(nodeId)?.view.leader() == null;
-  const hadNoLeader = hasNoLeader();
-  return { ...(await guest.attempt(what, nodeId)), isLeaderless: hadNoLeader || hasNoLeader() };
+/** Lasts as long as a node without a leader would serve pulls if access control were off. */
+function watchedMs({ boundMs }: Grant): number {
+  return boundMs.change + LEADERLESS_MS;
 }
 
 /** The leader checks what reaches it. A follower decides alone about its own reads, and about what it passes to other groups. */
 function boundsAfter(lateMs: number, hasSeveral = false): Grant['boundMs'] {
   const passedMs = lateMs + (hasSeveral ? STALE_MS : 0);
-  const pulls = { pull: lateMs + STALE_MS, leaderlessPull: lateMs + LEADERLESS_MS };
-  return { store: passedMs, receive: passedMs, change: lateMs, ...pulls };
+  return { store: passedMs, receive: passedMs, change: lateMs, pull: lateMs + STALE_MS };
 }
 
 async function revoke(stage: Stage, grant: Grant, missing?: BrokerGroup): Promise<void> {
@@ -177,14 +175,14 @@ async function revoke(stage: Stage, grant: Grant, missing?: BrokerGroup): Promis
   const isMissed = missing !== undefined;
   grant.boundMs = boundsAfter(isMissed ? SILENCE_MS : 0, cluster.hasSeveral);
   if (isMissed) {
-    const span = { fromMs: ledger.nowMs(), untilMs: ledger.nowMs() + grant.boundMs.leaderlessPull };
+    const span = { fromMs: ledger.nowMs(), untilMs: ledger.nowMs() + watchedMs(grant) };
     missing.staleUntilMs = Math.max(missing.staleUntilMs, span.untilMs);
     ledger.staleCopies.push(span);
     trouble(
       stage,
       `${missing.options.name} hears nothing from the catalogue until ${span.untilMs}`,
     );
-    stage.spawn(() => asFault(stage, () => timeline.sleep(grant.boundMs.leaderlessPull)));
+    stage.spawn(() => asFault(stage, () => timeline.sleep(watchedMs(grant))));
   }
   grant.revokingMs = ledger.nowMs();
   if ((await operator.ask(request, isMissed ? cluster.founder : undefined)) === null) return;
@@ -216,7 +214,7 @@ async function servesEverywhere(stage: Stage): Promise<void> {
   for (const group of [...cluster.groups]) {
     for (const nodeId of group.memberIds) {
       for (let count = 1; cluster.groups.includes(group); count++) {
-        const attempt = await attemptOf(stage, guest, 'change', nodeId);
+        const attempt = await guest.attempt('change', nodeId);
         judgeAttempt(ledger, grant, attempt);
         if (attempt.outcome === 'served') break;
         if (count === LAST_TRIES_MAX)

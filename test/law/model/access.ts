@@ -4,8 +4,6 @@ import type { Ledger } from './ledger.ts';
 export interface Attempt {
   readonly what: 'store' | 'receive' | 'pull' | 'change';
   readonly nodeId: string;
-  /** The node knew no leader at its start or its end. */
-  readonly isLeaderless: boolean;
   /** When it was asked for, or when the newest message that it got was sent. */
   readonly fromMs: number;
   readonly untilMs: number;
@@ -20,7 +18,7 @@ export interface Grant {
   /** When it was acknowledged. */
   revokedMs: number;
   /** How long after that the manual lets an attempt succeed. */
-  boundMs: Readonly<Record<Attempt['what'] | 'leaderlessPull', number>>;
+  boundMs: Readonly<Record<Attempt['what'], number>>;
 }
 
 /** Every attempt begins after the grant was acknowledged. */
@@ -32,7 +30,7 @@ export function judgeAttempt(ledger: Ledger, grant: Grant, attempt: Attempt): vo
     if (outcome === 'denied') ledger.violate('lockedOut', `${subject} was denied`, null, null);
     return;
   }
-  const boundMs = grant.boundMs[what === 'pull' && attempt.isLeaderless ? 'leaderlessPull' : what];
+  const boundMs = grant.boundMs[what];
   const excuse = fromMs <= grant.revokedMs + boundMs ? 'revocationUnderWay' : null;
   if (ledger.judges('a removed user is not served', excuse) && outcome === 'served')
     ledger.violate(

@@ -8,11 +8,12 @@ import type { BrokerError, BrokerRequest } from '../../common/broker-api.ts';
 import { FRESHNESS, type Freshness, type Scope } from '../../common/freshness.ts';
 
 /**
- * `read`: a node serves it for a while without a leader.
+ * `route`: a node serves it for a while without a leader, so that clients find another. It shows no message.
+ * `read`: the same, unless access control is enforced.
  * `diagnosis`: an operator needs it to examine or recover a group that has no leader. It neither shows nor stores a message.
  * `rejoin`: a change that the group's own leader must confirm, and that must work while the catalogue does not.
  */
-export type Purpose = 'any' | 'read' | 'diagnosis' | 'rejoin';
+export type Purpose = 'any' | 'route' | 'read' | 'diagnosis' | 'rejoin';
 
 /** Requests that the asked node answers from its own state, and the steps of `site fail-over`. */
 const WITHOUT_LEADER: readonly BrokerRequest['kind'][] = [
@@ -44,7 +45,8 @@ const RECOVERING: readonly BrokerRequest['kind'][] = [
 export function purposeOf(request: BrokerRequest): Purpose {
   const { kind } = request;
   if (WITHOUT_LEADER.includes(kind) || RECOVERING.includes(kind)) return 'diagnosis';
-  return kind === 'topicRoute' || allowsFollower(request) ? 'read' : 'any';
+  if (kind === 'topicRoute') return 'route';
+  return allowsFollower(request) ? 'read' : 'any';
 }
 
 export function purposeOfAdmin(request: AdminRequest): Purpose {
@@ -70,14 +72,15 @@ export class CurrentRules {
     return this.#freshness?.isCatalogueSilent === true;
   }
 
-  /** @param withCatalogue the decision rests on users, which the broker group may have from the catalogue */
-  covers(purpose: Purpose, withCatalogue: boolean): boolean {
+  /** @param isEnforced the decision rests on users, which the broker group may have from the catalogue */
+  covers(purpose: Purpose, isEnforced: boolean): boolean {
     const freshness = this.#freshness;
     if (freshness === null) return true;
     const nowMs = this.#clock.monotonicMs();
     if (purpose === 'diagnosis') return nowMs < freshness.untilMs || freshness.isBestKnown;
-    if (purpose !== 'rejoin' && withCatalogue && nowMs >= freshness.catalogueUntilMs) return false;
-    return nowMs < (purpose === 'read' ? freshness.readsUntilMs : freshness.untilMs);
+    if (purpose !== 'rejoin' && isEnforced && nowMs >= freshness.catalogueUntilMs) return false;
+    const outlastsLeader = purpose === 'route' || (purpose === 'read' && !isEnforced);
+    return nowMs < (outlastsLeader ? freshness.readsUntilMs : freshness.untilMs);
   }
 
   /** null: the copy is trusted. */

@@ -40,7 +40,7 @@ export function userOf(access: AccessGate, call: IncomingCall): string | null {
 export function recordUnseenGuess(access: AccessGate, call: IncomingCall): void {
   if (!unseenGuesses.delete(call)) return;
   try {
-    access.require(principalOf(access, call), 'anyUser', UNFINISHED_CALL, 'read');
+    access.require(principalOf(access, call), 'anyUser', UNFINISHED_CALL, 'route');
   } catch (error) {
     // The gate has recorded the refusal, and the call has already closed.
     if (!(error instanceof BrokerError)) throw error;

@@ -59,7 +59,7 @@ export function telemetry(environment: Environment): (call: TelemetryCall) => vo
         clients.streamOpened(caller.clientId, stream);
         stream.start();
       };
-      const principal = access.authorize(principalOf(access, call), 'anyUser', TELEMETRY, 'read');
+      const principal = access.authorize(principalOf(access, call), 'anyUser', TELEMETRY, 'route');
       if (!(principal instanceof Promise)) return open(principal);
       inFlight.track(principal.then(open).catch(refuse));
     } catch (error) {
@@ -215,7 +215,7 @@ class TelemetryStream implements ClientStream {
         this.#principal,
         needs,
         TELEMETRY,
-        'read',
+        'route',
       );
       if (principal instanceof Promise) this.#identify(await principal);
       if (this.#closed) return;

@@ -47,7 +47,7 @@ export function admitted<Request>(
       : environment;
   }
   const needed = needs === 'anyUser' ? needs : needs(call.request, callerOf(call));
-  const authorized = access.authorize(principalOf(access, call), needed, { kind: rpc }, 'read');
+  const authorized = access.authorize(principalOf(access, call), needed, { kind: rpc }, 'route');
   return andThen(authorized, (principal) => ({
     ...environment,
     principal,

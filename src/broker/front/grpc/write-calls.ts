@@ -116,7 +116,12 @@ class Write<Request extends object, Asked extends WriteRequest>
   #identify(): void {
     const { environment, method } = this.#writer;
     const { access } = environment;
-    const identified = access.authorize(principalOf(access, this.#call), 'anyUser', method, 'read');
+    const identified = access.authorize(
+      principalOf(access, this.#call),
+      'anyUser',
+      method,
+      'route',
+    );
     this.#after(identified, (principal) =>
       this.#authorize(principal, this.#translate(), this.arrivedAtMs),
     );
