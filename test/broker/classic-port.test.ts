@@ -287,7 +287,7 @@ test('bodies go out compressed as they came, if their consumer can expand them',
   notEqual(plain?.physicalOffset, 0);
 });
 
-test('bodies in LZ4 and ZSTD go out as they came to classic clients, and expanded to others', async (t) => {
+test('bodies in LZ4 and ZSTD go out expanded', async (t) => {
   const { client, receive } = await start(t);
   // `gave: money` by the tools lz4 and zstd.
   const bodies = [
@@ -302,9 +302,12 @@ test('bodies in LZ4 and ZSTD go out as they came to classic clients, and expande
   }
   const given = messagesIn(await pull(client, 0)).map(({ body, sysFlag }) => [
     sysFlag,
-    Buffer.from(body).toString('base64'),
+    Buffer.from(body).toString(),
   ]);
-  deepEqual(given, bodies);
+  deepEqual(given, [
+    [0, 'gave: money'],
+    [0, 'gave: money'],
+  ]);
   const delivered = await receive({ group: 'others' });
   deepEqual(
     delivered.map(({ body, bodyEncoding }) => [bodyEncoding, Buffer.from(body).toString()]),

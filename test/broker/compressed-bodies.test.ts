@@ -112,14 +112,37 @@ for (const way of ['pop', 'pull'] as const) {
   });
 }
 
-test('a classic pull has no message behind a body that its client may fail to expand', async (t) => {
+test('a classic pull verifies each body, and one that is too large for that comes last', async (t) => {
   const bodies = [SMALL, ZLIB.subarray(0, 100), SMALL, deflateSync(TOO_LARGE), SMALL, SMALL];
   const answers = await answersOf((await start(t, bodies)).pull);
   deepEqual(
     answers.map((answer) => answer.map(messageIdOf).join()),
-    ['m0,m1', 'm2,m3', 'm4,m5'],
+    ['m0,m1', 'm2', 'm3', 'm4,m5'],
   );
-  ok(answers.flat().every(({ body, sysFlag }, at) => sysFlag === 1 && bodies[at]!.equals(body)));
+  deepEqual(
+    answers.flat().map(({ body, sysFlag }) => [Buffer.from(body), sysFlag]),
+    bodies.map((body, at) => [body, at === 1 ? 0 : 1]),
+  );
+});
+
+test('the only body of a classic pull reaches the listener if it is damaged', async (t) => {
+  const { pull } = await start(t, [SMALL.subarray(0, -1)]);
+  deepEqual(
+    (await pull()).map(({ sysFlag }) => sysFlag),
+    [0],
+  );
+});
+
+test('classic consumers, of which Go and C++ read only zlib, get Zstandard expanded unless it is too large', async (t) => {
+  const large = repetitiveZstd(129);
+  const messages = (await answersOf((await start(t, [repetitiveZstd(1), large])).pull)).flat();
+  deepEqual(
+    messages.map(({ body, sysFlag }) => [body.length, sysFlag & 1]),
+    [
+      [64 * 1_024, 0],
+      [large.length, 1],
+    ],
+  );
 });
 
 test('a classic search is limited by the size after expansion', async (t) => {

@@ -2,9 +2,10 @@
 
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { gzipSync } from 'node:zlib';
+import { deflateSync, gzipSync } from 'node:zlib';
 import { MIB } from '../../src/base/sizes.ts';
 import { CODE } from '../../src/broker/front/grpc/status-codes.ts';
+import { ENCODING } from '../../src/protocol/grpc-v2/enums.ts';
 import {
   aMessage,
   aPoll,
@@ -68,11 +69,45 @@ for (const language of ['HTTP', 'DOT_NET', 'RUST']) {
   });
 }
 
-test('the Rust client, which does not expand gzip, gets no large body in that form', async (t) => {
+test('the Rust client, which does not expand gzip, gets no body that is too large without it', async (t) => {
   const scene = await start(t, 'RUST');
   await scene.send({ body: gzipSync(body), bodyEncoding: 'gzip' });
   equal((await scene.statusOf())?.code, CODE.messageBodyTooLarge);
 });
+
+const LARGE = body.subarray(6 * 1_024);
+const HUGE = deflateSync(Buffer.alloc(9 * MIB));
+
+for (const [language, version, what, stored, delivered] of [
+  ['JAVA', '5.0.5', 'a large classic body', deflateSync(LARGE), LARGE],
+  ['JAVA', '5.0.7', 'a gzip body', gzipSync('small'), Buffer.from('small')],
+  ['CPP', '5.0.0', 'a large classic body', deflateSync(LARGE), LARGE],
+  ['RUST', '5.0.0', 'a large classic body', deflateSync(LARGE), LARGE],
+  ['RUST', '5.0.0', 'a gzip body', gzipSync('small'), Buffer.from('small')],
+  ['JAVA', '5.0.8', 'a large classic body', deflateSync(LARGE), gzipSync(LARGE)],
+  ['JAVA', '5.0.5', 'zlib that is too large for the broker', HUGE, HUGE],
+  ['DOT_NET', '5.1.0', 'zlib that is too large for the broker', HUGE, 'tooLarge'],
+  ['JAVA', '5.2.2', 'damaged zlib', deflateSync('small').subarray(0, -1), 'givenUp'],
+  ['CPP', '5.0.0', 'damaged gzip', gzipSync('small').subarray(0, -1), 'givenUp'],
+] as const) {
+  const outcome = typeof delivered === 'string' ? 'a dead letter' : 'delivered in a form it reads';
+  test(`for ${language} ${version}, ${what} is ${outcome}`, async (t) => {
+    const scene = await start(t, language);
+    scene.client.metadata.set('x-mq-client-version', version);
+    await scene.send({ body: stored, bodyEncoding: 'gzip' });
+    if (typeof delivered === 'string') {
+      match((await scene.statusOf())?.message ?? '', /dead letter/);
+      deepEqual(await scene.reasons(), [delivered]);
+      return;
+    }
+    const [message] = await receiveMessages(scene.client, POLL);
+    const isPlain = delivered === LARGE || delivered.toString() === 'small';
+    deepEqual(
+      [delivered.equals(message!.body), message?.systemProperties?.bodyEncoding],
+      [true, isPlain ? ENCODING.identity : ENCODING.gzip],
+    );
+  });
+}
 
 test('such a dead letter is not copied again', async (t) => {
   const scene = await start(t, 'HTTP');

@@ -1,6 +1,6 @@
 /**
- * Makes bodies readable for a consumer. Clients of RocketMQ 5 read gzip, classic ones zlib, LZ4 and Zstandard; what a client
- * reads itself goes out as it is stored.
+ * Makes bodies readable for a consumer. All classic clients read zlib, so it goes out to them as it is stored. Clients of
+ * RocketMQ 5 agree on no format, so only a large body stays compressed for them (front/grpc/consume/unreadable.ts).
  *
  * Invariants:
  * - An answer is limited by its size after expansion, and always has its first message.
@@ -31,12 +31,16 @@ type Body = Pick<StoredMessage, 'body' | 'sysFlag'>;
 
 const COMPRESSION_FLAGS = SYS_FLAG.bodyCompressed | SYS_FLAG.bodyIsLz4 | SYS_FLAG.bodyIsZstd;
 
-/** Whether the reader cannot expand the body by itself. */
+/** Whether some clients of the reader's protocol cannot expand the body. */
 export function isForeign(message: Body, reader: Reader): boolean {
-  if (!isBodyCompressed(message)) return false;
-  const compression = compressionOf(message.body);
-  if (reader === 'grpc') return compression !== 'gzip';
-  return compression === 'gzip' || compression === null;
+  return isBodyCompressed(message) && (reader === 'grpc' || compressionOf(message.body) !== 'zlib');
+}
+
+export interface Verified {
+  /** The first bodies, expanded: as many as are valid and fit in one answer. */
+  readonly plain: readonly Uint8Array[];
+  /** Otherwise the next body, if there is one, is beyond a limit. */
+  readonly isNextDamaged: boolean;
 }
 
 export class ReadableBodies {
@@ -52,13 +56,14 @@ export class ReadableBodies {
     const foreign = messages.filter((message) => isForeign(message, reader));
     if (foreign.length === 0) return messages;
     const bodies = foreign.map(({ body }) => body);
-    const expanded = await this.expand(bodies, reader);
+    const expanded = await this.#expandFor(reader, bodies);
     const fitting: StoredMessage[] = [];
     let [sizeBytes, expandedCount] = [0, 0];
     for (const message of messages) {
       const readable =
         message === foreign[expandedCount] ? withBody(message, expanded[expandedCount++]) : message;
-      if (readable === null) return fitting.length > 0 ? fitting : [unexpanded(message, reader)];
+      if (readable === null && fitting.length > 0) break;
+      if (readable === null) return [unexpanded(message, reader, expanded[0]?.form === 'damaged')];
       sizeBytes += recordFormOf(readable).sizeBytes;
       if (fitting.length > 0 && sizeBytes > CONSUME_LIMITS.batchSizeBytesMax) break;
       fitting.push(readable);
@@ -74,12 +79,16 @@ export class ReadableBodies {
   /** The uncompressed body; the stored one if it cannot be decompressed. */
   async plain(message: Body): Promise<Uint8Array> {
     if (!isBodyCompressed(message)) return message.body;
-    const [expanded] = await this.expand([message.body], 'classic');
-    return expanded?.body ?? message.body;
+    return (await this.verify([message.body])).plain[0] ?? message.body;
   }
 
-  /** @returns the first bodies, as many as fit in one answer; none if the first one cannot be expanded */
-  expand(bodies: readonly Uint8Array[], reader: Reader): Promise<readonly ExpandedBody[]> {
+  async verify(bodies: readonly Uint8Array[]): Promise<Verified> {
+    const expanded = await this.#expandFor('classic', bodies);
+    const plain = expanded.filter(({ form }) => form === 'plain').map(({ body }) => body);
+    return { plain, isNextDamaged: plain.length < expanded.length };
+  }
+
+  #expandFor(reader: Reader, bodies: readonly Uint8Array[]): Promise<readonly ExpandedBody[]> {
     const plainSizeBytesMax =
       reader === 'grpc' ? EXPANDING.grpcBodySizeBytesMax : EXPANDED_SIZE_BYTES_MAX;
     return this.#expand({ bodies, plainSizeBytesMax, roomBytes: CONSUME_LIMITS.batchSizeBytesMax });
@@ -90,19 +99,22 @@ function withBody(
   message: StoredMessage,
   expanded: ExpandedBody | undefined,
 ): StoredMessage | null {
-  if (expanded === undefined) return null;
-  const flags = expanded.isGzip ? SYS_FLAG.bodyCompressed : 0;
+  if (expanded === undefined || expanded.form === 'damaged') return null;
+  const flags = expanded.form === 'gzip' ? SYS_FLAG.bodyCompressed : 0;
   const sysFlag = (message.sysFlag & ~COMPRESSION_FLAGS) | flags;
   return { ...message, body: expanded.body, sysFlag };
 }
 
+/** Passes on a body that the broker cannot expand. The classic Java client can if it is valid, and not gzip. */
+function unexpanded(message: StoredMessage, reader: Reader, isDamaged: boolean): StoredMessage {
+  const isLeft = reader === 'grpc' || (!isDamaged && compressionOf(message.body) !== 'gzip');
+  return isLeft ? message : unmarked(message);
+}
+
 /**
- * Passes on a body that cannot be expanded. A gRPC client fails the message, which then becomes a dead letter. The classic
- * Java client would drop it silently and save an offset beyond it, so for classic readers the compression flag is cleared
- * and the body reaches the listener.
+ * The classic Java client drops a message whose body it fails to expand, and saves an offset beyond it. Without the mark, the
+ * stored bytes reach the listener.
  */
-function unexpanded(message: StoredMessage, reader: Reader): StoredMessage {
-  return reader === 'grpc'
-    ? message
-    : { ...message, sysFlag: message.sysFlag & ~COMPRESSION_FLAGS };
+export function unmarked(message: StoredMessage): StoredMessage {
+  return { ...message, sysFlag: message.sysFlag & ~COMPRESSION_FLAGS };
 }

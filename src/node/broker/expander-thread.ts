@@ -12,7 +12,7 @@ const US_PER_MS = 1_000;
 
 parentPort?.on('message', (expansion: Expansion) => {
   // Copies, because a view of pooled memory cannot be transferred.
-  const own = expand(expansion).map(({ body, isGzip }) => ({ body: new Uint8Array(body), isGzip }));
+  const own = expand(expansion).map(({ body, form }) => ({ body: new Uint8Array(body), form }));
   parentPort?.postMessage(
     own,
     own.map(({ body }) => body.buffer),

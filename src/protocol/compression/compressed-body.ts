@@ -7,7 +7,12 @@ import { unreachable } from '../../base/assert.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { MIB } from '../../base/sizes.ts';
-import { beginsWith, behindSkippableFrames, FRAME_COUNT_MAX } from './frame-sequence.ts';
+import {
+  BeyondLimit,
+  beginsWith,
+  behindSkippableFrames,
+  FRAME_COUNT_MAX,
+} from './frame-sequence.ts';
 import { expandLz4Frames, LZ4_MAGIC } from './lz4-frame.ts';
 import { expandZstdFrames, ZSTD_MAGIC } from './zstd-frame.ts';
 
@@ -34,16 +39,21 @@ function beginsWithZlib(body: Uint8Array): boolean {
 }
 
 /** null if the body is invalid, or expands beyond `sizeBytesMax`. */
-export function expandBody(
+export function expandBody(body: Uint8Array, sizeBytesMax: number): Uint8Array | null {
+  const plain = tryExpand(body, sizeBytesMax);
+  return typeof plain === 'string' ? null : plain;
+}
+
+function tryExpand(
   body: Uint8Array,
   sizeBytesMax: number,
   timeoutMs?: number,
-): Uint8Array | null {
+): Uint8Array | 'damaged' | 'beyondLimit' {
   const compression = compressionOf(body);
   try {
     switch (compression) {
       case null:
-        return null;
+        return 'damaged';
       case 'gzip':
         return gunzipSync(body, { maxOutputLength: sizeBytesMax });
       case 'zlib':
@@ -56,9 +66,11 @@ export function expandBody(
         return unreachable(compression);
     }
   } catch (error) {
+    if (error instanceof CorruptionError)
+      return error instanceof BeyondLimit ? 'beyondLimit' : 'damaged';
     // zlib's errors for invalid input and for too much output have a code.
-    if (error instanceof CorruptionError || (error instanceof Error && 'code' in error))
-      return null;
+    if (error instanceof Error && 'code' in error)
+      return error.code === 'ERR_BUFFER_TOO_LARGE' ? 'beyondLimit' : 'damaged';
     throw error;
   }
 }
@@ -70,15 +82,15 @@ interface Inflated {
 }
 
 /** zlib stops after the first stream. Bytes behind the last one are ignored, as every client does. */
-function inflateStreams(body: Uint8Array, sizeBytesMax: number): Uint8Array | null {
+function inflateStreams(body: Uint8Array, sizeBytesMax: number): Uint8Array | 'beyondLimit' {
   const parts: Uint8Array[] = [];
   let leftBytes = sizeBytesMax;
   for (let rest = body; beginsWithZlib(rest); ) {
-    if (parts.length === FRAME_COUNT_MAX) return null;
+    if (parts.length === FRAME_COUNT_MAX) return 'beyondLimit';
     const options = { info: true, maxOutputLength: Math.max(1, leftBytes) };
     const { buffer, engine } = inflateSync(rest, options) as unknown as Inflated;
     leftBytes -= buffer.length;
-    if (leftBytes < 0) return null;
+    if (leftBytes < 0) return 'beyondLimit';
     parts.push(buffer);
     rest = rest.subarray(engine.bytesWritten);
   }
@@ -96,7 +108,8 @@ export interface Expansion {
 
 export interface ExpandedBody {
   readonly body: Uint8Array;
-  readonly isGzip: boolean;
+  /** `damaged`: no client can expand it. It has no bytes, and comes last. */
+  readonly form: 'plain' | 'gzip' | 'damaged';
 }
 
 export interface ExpansionTime {
@@ -106,7 +119,7 @@ export interface ExpansionTime {
   readonly timeoutMs?: number;
 }
 
-/** @returns the first bodies, as many as fit in the room and the time; none if the first one cannot be expanded */
+/** @returns the first bodies, as many as fit in the room and the time; none if the first one is beyond a limit */
 export function expandBodies(
   { bodies, plainSizeBytesMax, roomBytes }: Expansion,
   { isLate = () => false, timeoutMs }: ExpansionTime = {},
@@ -115,10 +128,11 @@ export function expandBodies(
   let leftBytes = roomBytes;
   for (const body of bodies) {
     const sizeBytesMax = expanded.length === 0 ? EXPANDED_SIZE_BYTES_MAX : leftBytes;
-    const plain = expandBody(body, sizeBytesMax, timeoutMs);
-    if (plain === null) break;
-    const isGzip = plain.length > plainSizeBytesMax;
-    expanded.push({ body: isGzip ? gzipSync(plain) : plain, isGzip });
+    const plain = tryExpand(body, sizeBytesMax, timeoutMs);
+    if (plain === 'damaged') expanded.push({ body: new Uint8Array(0), form: plain });
+    if (typeof plain === 'string') break;
+    const isLarge = plain.length > plainSizeBytesMax;
+    expanded.push({ body: isLarge ? gzipSync(plain) : plain, form: isLarge ? 'gzip' : 'plain' });
     leftBytes -= plain.length;
     if (leftBytes <= 0 || isLate()) break;
   }

@@ -22,6 +22,14 @@ for (const { expand, frame } of FORMS) {
     throws(() => expand(frame, TEXT.length - 1), CorruptionError);
   });
 
+  test(`${expand.name} gives no other text for a frame with a checksum and a flipped bit`, () => {
+    for (let bit = 0; bit < 8 * frame.length; bit++) {
+      const damaged = Buffer.from(frame);
+      damaged[bit >> 3]! ^= 1 << (bit & 7);
+      equal(textOf([damaged]) ?? TEXT, TEXT, `bit ${bit}`);
+    }
+  });
+
   test(`${expand.name} takes whatever bytes there are: they expand within the limit, or are refused`, () => {
     const damages = fc.array(fc.record({ at: fc.nat(frame.length - 1), byte: fc.nat(255) }));
     fc.assert(
@@ -67,7 +75,7 @@ test('a block of LZ4 is expanded as a simple reader does it', () => {
         0x18,
         0x60,
         0x40,
-        0,
+        0x82,
         ...size,
         ...block,
         0,

@@ -5,6 +5,9 @@ import { CorruptionError } from '../../base/errors.ts';
 /** Each frame costs time, however little it holds. A writer that ends a frame every 8 KiB stays within this limit. */
 export const FRAME_COUNT_MAX = 1_024;
 
+/** The body takes more memory or time than it may. It can be valid all the same. */
+export class BeyondLimit extends CorruptionError {}
+
 /** Little-endian; the lowest four bits are free. Then the size of the rest, as u32. */
 const SKIPPABLE_MAGIC = 0x184d_2a50;
 const SKIPPABLE_HEADER_SIZE_BYTES = 8;
@@ -37,7 +40,7 @@ export function forEachFrame(
 ): void {
   let rest = behindSkippableFrames(body);
   for (let count = 0; count === 0 || rest.length > 0; count++) {
-    if (count === FRAME_COUNT_MAX) throw new CorruptionError('Compressed body: too many frames');
+    if (count === FRAME_COUNT_MAX) throw new BeyondLimit('Compressed body: too many frames');
     if (!beginsWith(rest, magic)) throw new CorruptionError('Compressed body: not a frame');
     const sizeBytes = read(rest);
     if (sizeBytes > rest.length) throw new CorruptionError('Compressed body: its end is missing');

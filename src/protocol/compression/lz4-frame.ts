@@ -1,10 +1,11 @@
 /**
  * Expands LZ4 frames: https://github.com/lz4/lz4/blob/dev/doc/lz4_Frame_format.md. The packages for Node that do so expand to
- * any size, or need a compiler. Checksums are not compared: the record of a message has its own.
+ * any size, or need a compiler.
  */
 import { viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import { forEachFrame } from './frame-sequence.ts';
+import { BeyondLimit, forEachFrame } from './frame-sequence.ts';
+import { xxh32 } from './xxhash.ts';
 
 export const LZ4_MAGIC = [0x04, 0x22, 0x4d, 0x18] as const;
 
@@ -44,6 +45,14 @@ function expandFrame(frame: Uint8Array, out: Uint8Array) {
   if ((flags & FLAGS.hasDictionary) !== 0) throw broken('it needs a dictionary');
   // The header ends with a checksum byte.
   let at = CONTENT_SIZE_AT + ((flags & FLAGS.hasContentSize) === 0 ? 0 : 8) + 1;
+  if (frame[at - 1] !== ((xxh32(frame.subarray(FLAGS_AT, at - 1)) >> 8) & 0xff))
+    throw broken('the checksum of its header differs');
+  const skipChecksum = (flag: number, covered: Uint8Array): void => {
+    if ((flags & flag) === 0) return;
+    if (at + CHECKSUM_SIZE_BYTES > frame.length) throw broken('its end is missing');
+    if (view.getUint32(at, true) !== xxh32(covered)) throw broken('a checksum differs');
+    at += CHECKSUM_SIZE_BYTES;
+  };
   let size = 0;
   for (;;) {
     if (at + 4 > frame.length) throw broken('its end is missing');
@@ -54,10 +63,13 @@ function expandFrame(frame: Uint8Array, out: Uint8Array) {
     if (end > frame.length) throw broken('its end is missing');
     const block = frame.subarray(at, end);
     size = (blockSize & IS_PLAIN) === 0 ? expandBlock(block, out, size) : copy(block, out, size);
-    at = end + ((flags & FLAGS.hasBlockChecksum) === 0 ? 0 : CHECKSUM_SIZE_BYTES);
+    at = end;
+    skipChecksum(FLAGS.hasBlockChecksum, block);
   }
-  const checksumBytes = (flags & FLAGS.hasContentChecksum) === 0 ? 0 : CHECKSUM_SIZE_BYTES;
-  return { frameSizeBytes: at + checksumBytes, plainSizeBytes: size };
+  skipChecksum(FLAGS.hasContentChecksum, out.subarray(0, size));
+  if ((flags & FLAGS.hasContentSize) !== 0 && view.getUint32(CONTENT_SIZE_AT, true) !== size)
+    throw broken('its contents have another size');
+  return { frameSizeBytes: at, plainSizeBytes: size };
 }
 
 /** Literals and matches alternate; the last sequence has no match. @returns the next position in `out` */
@@ -89,7 +101,7 @@ function expandBlock(block: Uint8Array, out: Uint8Array, from: number): number {
 }
 
 function copy(bytes: Uint8Array, out: Uint8Array, at: number): number {
-  if (at + bytes.length > out.length) throw broken('it grows too large');
+  if (at + bytes.length > out.length) throw new BeyondLimit('LZ4 frame: it grows too large');
   out.set(bytes, at);
   return at + bytes.length;
 }
@@ -97,7 +109,7 @@ function copy(bytes: Uint8Array, out: Uint8Array, at: number): number {
 /** A match may be longer than its distance: then it repeats itself. */
 function repeat(out: Uint8Array, at: number, distance: number, length: number): number {
   const end = at + length;
-  if (end > out.length) throw broken('it grows too large');
+  if (end > out.length) throw new BeyondLimit('LZ4 frame: it grows too large');
   const start = at - distance;
   for (let to = at; to < end; ) {
     const count = Math.min(to - start, end - to);

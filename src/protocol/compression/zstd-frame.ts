@@ -1,13 +1,14 @@
 /**
  * Expands Zstandard frames (RFC 8878) with fzstd (ADR-1). It moves its whole window for each block and allocates what
- * the frame asks for, so frames are measured first.
+ * the frame asks for, so frames are measured first. It compares neither the size nor the checksum of the contents.
  */
 import { Decompress } from 'fzstd';
 import { concatBytes, viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { GIB, MIB } from '../../base/sizes.ts';
 import { withinTime } from '../../base/within-time.ts';
-import { forEachFrame } from './frame-sequence.ts';
+import { BeyondLimit, forEachFrame } from './frame-sequence.ts';
+import { xxh64Low } from './xxhash.ts';
 
 export const ZSTD_MAGIC = [0x28, 0xb5, 0x2f, 0xfd] as const;
 
@@ -19,6 +20,7 @@ const MOVED_BYTES_MAX = GIB;
 export const ZSTD_TIMEOUT_MS = 2_000;
 const DESCRIPTOR_AT = 4;
 const BLOCK_HEADER_SIZE_BYTES = 3;
+const CHECKSUM_SIZE_BYTES = 4;
 const REPEATED_BYTE = 1;
 
 /** @throws CorruptionError if the body is invalid, or grows beyond `sizeBytesMax` */
@@ -33,38 +35,52 @@ export function expandZstdFrames(
     const { blockCount, sizeBytes, windowBytes } = measured(bytes);
     movedBytes += blockCount * windowBytes;
     if (windowBytes > WINDOW_BYTES_MAX || movedBytes > MOVED_BYTES_MAX) {
-      throw broken('it takes too much memory or time');
+      throw new BeyondLimit('Zstandard frame: it takes too much memory or time');
     }
     frames.push(bytes.subarray(0, sizeBytes));
     return sizeBytes;
   });
   // fzstd does not check that a block stays within its size: one of 12 bytes can keep it copying for many seconds.
   const plain = withinTime(timeoutMs, () => expandAll(frames, sizeBytesMax));
-  if (plain === null) throw broken('it takes too much time');
-  return plain;
+  if (plain === null) throw new BeyondLimit('Zstandard frame: it takes too much time');
+  for (const [at, frame] of frames.entries()) verify(frame, plain[at]!); // one for each frame
+  return concatBytes(plain);
 }
 
-function expandAll(frames: readonly Uint8Array[], sizeBytesMax: number): Uint8Array {
+function verify(frame: Uint8Array, plain: Uint8Array): void {
+  const { hasChecksum, plainSizeBytes = plain.length } = measured(frame);
+  if (plain.length !== plainSizeBytes) throw broken('its contents have another size');
+  const checksumAt = frame.length - CHECKSUM_SIZE_BYTES;
+  if (hasChecksum && viewOf(frame).getUint32(checksumAt, true) !== xxh64Low(plain))
+    throw broken('its checksum differs');
+}
+
+function expandAll(frames: readonly Uint8Array[], sizeBytesMax: number): readonly Uint8Array[] {
   const parts: Uint8Array[] = [];
   let size = 0;
   const take = (part: Uint8Array): void => {
     size += part.length;
-    if (size > sizeBytesMax) throw broken('it grows too large');
+    if (size > sizeBytesMax) throw new BeyondLimit('Zstandard frame: it grows too large');
     parts.push(part);
   };
   try {
-    for (const frame of frames) new Decompress(take).push(frame, true);
+    return frames.map((frame) => {
+      new Decompress(take).push(frame, true);
+      return concatBytes(parts.splice(0));
+    });
   } catch (error) {
     if (!(error instanceof Error) || error instanceof CorruptionError) throw error;
     throw broken(error.message);
   }
-  return concatBytes(parts);
 }
 
 interface Measures {
   readonly blockCount: number;
   readonly windowBytes: number;
   readonly sizeBytes: number;
+  /** undefined: the frame does not say. */
+  readonly plainSizeBytes: number | undefined;
+  readonly hasChecksum: boolean;
 }
 
 function measured(frame: Uint8Array): Measures {
@@ -80,8 +96,10 @@ function measured(frame: Uint8Array): Measures {
       ? contentSize(view, sizeAt, sizeForm)
       : windowOf(view.getUint8(DESCRIPTOR_AT + 1));
     const { blockCount, end } = blocksFrom(view, sizeAt + sizeLength);
-    const checksumBytes = (descriptor & 4) === 0 ? 0 : 4;
-    return { windowBytes, blockCount, sizeBytes: end + checksumBytes };
+    const hasChecksum = (descriptor & 4) !== 0;
+    const plainSizeBytes = sizeLength === 0 ? undefined : contentSize(view, sizeAt, sizeForm);
+    const sizeBytes = end + (hasChecksum ? CHECKSUM_SIZE_BYTES : 0);
+    return { windowBytes, blockCount, sizeBytes, plainSizeBytes, hasChecksum };
   } catch (error) {
     // A RangeError means a read beyond the end.
     if (error instanceof RangeError) throw broken('its end is missing');

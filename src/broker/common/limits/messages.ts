@@ -41,7 +41,7 @@ export const IMPORT_LIMITS = {
 
 /** Bounds of expanding compressed bodies. */
 export const EXPANDING = {
-  /** Several official gRPC clients read no message above 4 MiB, with its envelope. A larger body goes out as gzip. */
+  /** Several official gRPC clients read no message above 4 MiB, with its envelope. A larger body goes out as gzip to those that expand it. */
   grpcBodySizeBytesMax: 4 * MIB - 64 * KIB,
   /** After this, an answer is sent with the bodies that are ready, so that other requests are served. */
   answerMsMax: 100,

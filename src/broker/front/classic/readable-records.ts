@@ -9,7 +9,7 @@ import {
   type StoredMessage,
   SYS_FLAG_AT,
 } from '../../../protocol/message/message-record.ts';
-import { isForeign } from '../../common/readable-bodies.ts';
+import { unmarked } from '../../common/readable-bodies.ts';
 import { asDelivered } from './delivered-properties.ts';
 import type { Environment } from './environment.ts';
 
@@ -28,11 +28,11 @@ export async function pulledRecords(
   storeHost?: string,
 ): Promise<PulledRecords> {
   const { bodies } = tools;
-  if (storeHost === undefined && !needsExpansion(records)) {
+  if (storeHost === undefined && !hasCompressedBody(records)) {
     return { records: asDelivered(records, tools.clusterName), restOffset: null };
   }
   const messages = decodeMessageRecords(records);
-  const fitting = await untilUnverified(await bodies.fit(messages, 'classic'), tools);
+  const fitting = await verified(await bodies.fit(messages, 'classic'), tools);
   const shown = storeHost === undefined ? fitting : fitting.map((each) => ({ ...each, storeHost }));
   return {
     records: asDelivered(concatBytes(shown.map(encodePlacedRecord)), tools.clusterName),
@@ -40,25 +40,27 @@ export async function pulledRecords(
   };
 }
 
-/** The Java client stops decoding at a damaged body, and saves an offset past the whole answer. So such a body comes last. */
-async function untilUnverified(messages: readonly StoredMessage[], { bodies }: Tools) {
-  const compressed = messages.slice(0, -1).filter(isBodyCompressed);
+/**
+ * The Java client stops decoding at a damaged body, and saves an offset past the whole answer. So the answer ends with such
+ * a body, unmarked, or with one that is too large to verify.
+ */
+async function verified(messages: readonly StoredMessage[], { bodies }: Tools) {
+  const compressed = messages.filter(isBodyCompressed);
   if (compressed.length === 0) return messages;
-  const stored = compressed.map(({ body }) => body);
-  const unverified = compressed[(await bodies.expand(stored, 'classic')).length];
-  return unverified === undefined ? messages : messages.slice(0, messages.indexOf(unverified) + 1);
+  const { plain, isNextDamaged } = await bodies.verify(compressed.map(({ body }) => body));
+  const next = compressed[plain.length];
+  if (next === undefined) return messages;
+  const before = messages.slice(0, messages.indexOf(next));
+  if (isNextDamaged) return [...before, unmarked(next)];
+  // The bodies before it have used up room or time, so the next pull tries again.
+  return plain.length > 0 ? before : [...before, next];
 }
 
 /** Runs on every pull, so it does not decode the records. */
-function needsExpansion(records: Uint8Array): boolean {
+function hasCompressedBody(records: Uint8Array): boolean {
   const view = viewOf(records);
-  for (let at = 0; at < records.length; ) {
-    const { bodyAt, bodySizeBytes, sizeBytes } = messageLayoutAt(view, at);
-    const sysFlag = view.getInt32(at + SYS_FLAG_AT);
-    at += sizeBytes;
-    if (!isBodyCompressed({ sysFlag })) continue;
-    const body = records.subarray(bodyAt, bodyAt + bodySizeBytes);
-    if (at < records.length || isForeign({ body, sysFlag }, 'classic')) return true;
+  for (let at = 0; at < records.length; at += messageLayoutAt(view, at).sizeBytes) {
+    if (isBodyCompressed({ sysFlag: view.getInt32(at + SYS_FLAG_AT) })) return true;
   }
   return false;
 }

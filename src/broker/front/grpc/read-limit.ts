@@ -1,32 +1,44 @@
-/** The official Node.js, C# and Rust clients keep gRPC's default limit, and fail the whole call at a larger message. */
-import { viewOf } from '../../../base/bytes.ts';
+/** Which bodies each official client reads, as its source shows (docs/protocol/compression.md). */
 import { MIB } from '../../../base/sizes.ts';
-import { ENCODING } from '../../../protocol/grpc-v2/enums.ts';
+import { compressionOf } from '../../../protocol/compression/compressed-body.ts';
 import type { WireMessage } from '../../../protocol/grpc-v2/types.ts';
 import { EXPANDING } from '../../common/limits/messages.ts';
 import { type ClientSoftware, isNodeClient } from './dialing.ts';
 
+/** The Node.js, C# and Rust clients keep gRPC's default limit, and fail the whole call at a larger message. */
 const READ_SIZE_BYTES_MAX = 4 * MIB;
-/** RFC 1952, 2.3: a gzip member ends with its expanded size. */
-const GZIP_SIZE_BYTES = 4;
+/** 5.0.8 and later tell the format by its first bytes. Earlier ones take the encoding GZIP for zlib. */
+const DETECTING_JAVA_VERSION = /^5\.(0\.([89]|\d\d)|[1-9])/;
+
+/** Whether the client expands this body when it is marked with the encoding GZIP. */
+export function expandsItself({ language, version }: ClientSoftware, body: Uint8Array): boolean {
+  const compression = compressionOf(body);
+  switch (language) {
+    case 'JAVA':
+      return compression === 'zlib' || DETECTING_JAVA_VERSION.test(version);
+    case 'CPP':
+      return compression === 'zlib';
+    case 'PYTHON':
+      return compression === 'zlib' || compression === 'gzip';
+    case 'RUST':
+    case 'PHP':
+      return false;
+    default:
+      return compression === 'gzip';
+  }
+}
 
 /** A cheap test that rules out nearly all messages. */
-export function mayBeTooLarge(body: Uint8Array, isGzip: boolean): boolean {
-  const at = body.length - GZIP_SIZE_BYTES;
-  const expandedBytes = isGzip && at >= 0 ? viewOf(body).getUint32(at, true) : 0;
-  return Math.max(body.length, expandedBytes) > EXPANDING.grpcBodySizeBytesMax;
+export function mayBeTooLarge(body: Uint8Array): boolean {
+  return body.length > EXPANDING.grpcBodySizeBytesMax;
 }
 
 export function isTooLargeFor(
   software: ClientSoftware,
   { body, ...envelope }: WireMessage,
 ): boolean {
-  const isGzip = envelope.systemProperties?.bodyEncoding === ENCODING.gzip;
-  const isRust = software.language === 'RUST';
-  const isLimited = isRust || software.language === 'DOT_NET' || isNodeClient(software);
-  if (!isLimited || !mayBeTooLarge(body, isGzip)) return false;
-  // The broker compresses a large classic body again, but the Rust client would take those bytes for the body.
-  if (isRust && isGzip) return true;
+  const isLimited = ['RUST', 'DOT_NET'].includes(software.language) || isNodeClient(software);
+  if (!isLimited || !mayBeTooLarge(body)) return false;
   // As JSON, the envelope is a few hundred bytes longer than on the wire.
   return body.length + Buffer.byteLength(JSON.stringify(envelope)) > READ_SIZE_BYTES_MAX;
 }

@@ -1,6 +1,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { describe, test } from 'node:test';
+import { gzipSync } from 'node:zlib';
 import { RawClient } from '../../../../../test/grpc/raw-client.ts';
 import {
   aMessage,
@@ -95,13 +96,13 @@ describe('a receive', () => {
     }
   });
 
-  test('of compressed bytes is digested as sent (P-16)', async (t) => {
+  test('of compressed bytes is expanded (P-16)', async (t) => {
     const { connect } = await setUp(t);
     const client = connect('c');
-    await send(client, aMessage({ bodyEncoding: 2 }, { body: Buffer.from([0x1f, 0x8b, 1]) }));
+    await send(client, aMessage({ bodyEncoding: 2 }, { body: gzipSync('small') }));
     const [message] = await receiveMessages(client);
-    equal(message?.systemProperties?.bodyEncoding, 2);
-    deepEqual([...(message?.body ?? [])], [0x1f, 0x8b, 1]);
+    equal(message?.systemProperties?.bodyEncoding, 1);
+    equal(Buffer.from(message?.body ?? []).toString(), 'small');
   });
 
   test('of nothing says so, once, after the wait that was asked for (C-05)', async (t) => {

@@ -40,7 +40,7 @@ import { storageName } from '../resource-names.ts';
 import { CODE, OK, StatusError } from '../status-codes.ts';
 import { admitted, serve, type UnaryResponse } from '../unary.ts';
 import { FailedPolls } from './failed-polls.ts';
-import { withoutOversized } from './oversized.ts';
+import { readableMessages } from './unreadable.ts';
 
 /** Content of one element of the stream: exactly one field. */
 export type ReceiveMessageResponse =
@@ -138,7 +138,7 @@ async function receiveAsGuest(
       ask(gateway, asked, { deadlineAtMonotonicMs, signal }),
     );
     const subscribed = call.request.messageQueue?.topic ?? null;
-    const messages = withoutOversized(
+    const messages = await readableMessages(
       environment,
       { caller, request, subscribed },
       response.messages,
