@@ -1,5 +1,5 @@
 /** Traces, allocation by the broker, names with a machine room, lists of clients and deletions in lists. */
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { clientIdVia, senderOf } from '../../src/broker/common/message-identity.ts';
 import {
@@ -99,6 +99,12 @@ test('tools see gRPC clients beside classic ones, and find a consumer through an
     t1: { topic: 't1', subString: 'a || b', expressionType: 'TAG', tagsSet: ['a', 'b'] },
     t2: { topic: 't2', subString: 'amount > 5', expressionType: 'SQL92', tagsSet: [] },
   });
+  const header = { a: 'producers', b: TOPIC, e: 0, f: 0, g: 0 };
+  const msgId = (await atA.ask(REQUEST.sendMessageV2, header, 'hello')).fields.get('msgId') ?? '';
+  const resend = async (clientId: string) =>
+    (await atA.ask(REQUEST.consumeDirectly, { consumerGroup: GROUP, clientId, msgId })).remark;
+  match((await resend('clerk')) ?? '', /is connected through gRPC/);
+  match((await resend('till')) ?? '', /is not connected/);
   for (const other of ['', 'other'])
     equal((await consumersAt(atA, other)).code, CODE.consumerNotOnline);
   await new ClassicMember(atA).heartbeat();

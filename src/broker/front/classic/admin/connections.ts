@@ -76,7 +76,7 @@ export const getAllProducers: Handler = async (_, peer, environment) => {
 };
 
 /** Lists each client once. The node asks on its own behalf: dispatch.ts has checked the caller's narrower permission. */
-async function grpcClients(
+export async function grpcClients(
   wanted: Partial<ClientListRequest>,
   peer: Peer,
   environment: Environment,

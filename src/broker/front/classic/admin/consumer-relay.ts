@@ -10,17 +10,19 @@ import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
 import { CONSUME_DIRECTLY, RUNNING_INFO } from '../../../../protocol/remoting/requests.ts';
 import { quoted } from '../../../common/names.ts';
 import { type Answer, Refusal } from '../answer.ts';
-import type { Environment, Handler } from '../environment.ts';
+import type { Environment, Handler, Peer } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 import { placeOfId } from '../place-id.ts';
 import { recordAt } from '../queries.ts';
+import { grpcClients } from './connections.ts';
 
 /** Queues, cached messages, rates and optionally the threads of a consumer. */
-export const getConsumerRunningInfo: Handler = async ({ fields }, _, environment) =>
+export const getConsumerRunningInfo: Handler = async ({ fields }, peer, environment) =>
   relay(
     REQUEST.getConsumerRunningInfo,
     readExt(RUNNING_INFO, fields),
     new Uint8Array(0),
+    peer,
     environment,
   );
 
@@ -38,6 +40,7 @@ export const consumeDirectly: Handler = async ({ fields }, peer, environment) =>
     REQUEST.consumeDirectly,
     header,
     await recordAt(place, peer, environment),
+    peer,
     environment,
   );
 };
@@ -46,14 +49,23 @@ async function relay(
   code: number,
   header: { readonly consumerGroup: string; readonly clientId: string },
   body: Uint8Array,
-  { clock, members }: Environment,
+  tool: Peer,
+  environment: Environment,
 ): Promise<Answer> {
+  const { clock, members } = environment;
   const { clientId, consumerGroup } = header;
   const who = `Client "${quoted(clientId)}" of consumer group "${quoted(consumerGroup)}"`;
   const consumer = [...members.consumersOf(consumerGroup)].find(
     ({ heartbeat }) => heartbeat?.clientId === clientId,
   );
-  if (consumer === undefined) throw new Refusal(CODE.systemError, `${who} is not connected.`);
+  if (consumer === undefined) {
+    const wanted = { grpcRole: 'consumer', group: consumerGroup, mayAskOtherGroups: true } as const;
+    const others = consumerGroup === '' ? [] : await grpcClients(wanted, tool, environment);
+    const why = others.some((each) => each.clientId === clientId)
+      ? 'is connected through gRPC, and only classic consumers take this request'
+      : 'is not connected';
+    throw new Refusal(CODE.systemError, `${who} ${why}.`);
+  }
   const waiting = new AbortController();
   const giveUp = (): void => waiting.abort();
   const timer = clock.setTimer(LIMITS.relayMs, giveUp);
