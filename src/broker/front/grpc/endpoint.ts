@@ -167,6 +167,9 @@ export function implementation(environment: Environment) {
       e,
       'ChangeInvisibleDuration',
       trackingClient(changeInvisibleDuration),
+      'anyUser',
+      // Java, Python and Go replace their handle with the answer's before they read the status.
+      ({ receiptHandle }) => ({ receiptHandle }),
     ),
     forwardMessageToDeadLetterQueue: unary(
       e,

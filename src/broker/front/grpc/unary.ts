@@ -68,11 +68,13 @@ function metered(
 export type UnaryCall<Request> = RequestCall<Request, UnaryResponse>;
 export type UnaryHandler<Request> = (call: UnaryCall<Request>) => void;
 
+/** @param unlessAnswered the fields that a refusal has too */
 export function unary<Request extends object>(
   environment: Environment,
   rpc: string,
   work: UnaryWork<Request>,
   needs: RpcNeeds<Request> = 'anyUser',
+  unlessAnswered?: (request: Request) => object,
 ): UnaryHandler<Request> {
   return (call) => {
     const context = new UnaryContext(call, environment.clock);
@@ -81,7 +83,7 @@ export function unary<Request extends object>(
         work(own, call.request, callerOf(call), context),
       );
     const served = serve(environment, rpc, call, run).then((response) => {
-      call.write(response);
+      call.write({ ...unlessAnswered?.(call.request), ...response });
       call.end();
     });
     environment.inFlight.track(served);

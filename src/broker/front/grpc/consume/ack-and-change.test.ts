@@ -82,6 +82,22 @@ describe('what consumers say about a delivery', () => {
     equal(again?.systemProperties?.messageId, 'm1');
   });
 
+  test('a refused change returns the handle, which clients store before they read the status', async (t) => {
+    const { connect } = await setUp(t);
+    const client = connect('c');
+    await send(client, aMessage());
+    const receiptHandle = handleOf((await receiveMessages(client))[0]);
+    for (const invisibleDuration of [null, { seconds: 100_000_000 }]) {
+      const answer = await client.call<Answer & { readonly receiptHandle: string }>(
+        'changeInvisibleDuration',
+        { group: GROUP, topic: TOPIC, receiptHandle, invisibleDuration },
+      );
+      equal(codeOfAnswer(answer), CODE.illegalInvisibleTime);
+      equal(answer.receiptHandle, receiptHandle);
+    }
+    equal(codeOfAnswer(await ack(client, [receiptHandle])), CODE.ok);
+  });
+
   test('a dead letter is forwarded by its handle', async (t) => {
     const { connect } = await setUp(t);
     const client = connect('c');
