@@ -184,8 +184,10 @@ suite('a follower that lags', () => {
   });
 
   test('believes no stage of the history that it replays', async () => {
-    const { add, ask, leader, pass, remove, replica } = await openScene();
-    for (const user of ['spare', 'boss']) await add(user, true);
+    const { add, ask, catchUp, leader, pass, remove, replica } = await openScene();
+    await add('spare', true);
+    catchUp();
+    await add('boss', true);
     const stage = leader.replica.applied.length;
     await remove('boss');
     // The users of both nodes are the same meanwhile.
