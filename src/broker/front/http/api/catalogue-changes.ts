@@ -8,6 +8,7 @@ import * as z from 'zod';
 import { PhysicalOffset } from '../../../../base/units.ts';
 import { askEvery, lackingAllowedFor, type OnSilentGroup } from '../../../../client/every-group.ts';
 import { existedIn, withIds } from '../../../../client/with-ids.ts';
+import type { Confirmed } from '../../../../page/api-cluster.ts';
 import { type SilentGroup, silentGroup } from '../../../../protocol/failure-reason.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES } from '../../../../protocol/quota.ts';
@@ -144,6 +145,18 @@ export function catalogueChanges({
     groupPause: change<'groupPause', Forms['groupPause']>(FORMS.groupPause, (order) =>
       done({ kind: 'groupChange', mayCreate: false, ...order }),
     ),
+    ...userChanges(cluster, done),
+    quotaSet: change<'quotaSet', Forms['quotaSet']>(FORMS.quotaSet, (order) =>
+      done({ kind: 'quotaPut', isDryRun: false, ...order }),
+    ),
+  };
+}
+
+function userChanges(
+  cluster: PageSources['cluster'],
+  done: (request: BrokerRequest) => Promise<Confirmed>,
+) {
+  return {
     userAdd: change<'userAdd', Forms['userAdd']>(FORMS.userAdd, async (order) => {
       // Both requests may wait for a silent broker group, and the browser must still be there for the secret.
       const { users } = (await cluster.askAll({ kind: 'userList' }, API_LIMITS.callMs)).answer;
@@ -179,9 +192,6 @@ export function catalogueChanges({
     ),
     ruleRemove: change<'ruleRemove', Forms['ruleRemove']>(FORMS.ruleRemove, (order) =>
       done({ kind: 'accessTake', ...order }),
-    ),
-    quotaSet: change<'quotaSet', Forms['quotaSet']>(FORMS.quotaSet, (order) =>
-      done({ kind: 'quotaPut', isDryRun: false, ...order }),
     ),
   };
 }
