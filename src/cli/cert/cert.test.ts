@@ -1,20 +1,34 @@
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import { basename, dirname } from 'node:path';
+import { basename, dirname, resolve } from 'node:path';
 import { test } from 'node:test';
-import { MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
+import { answered, MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
+import { aHealth, aMembersReport } from '../../../test/cli/memory-group.ts';
 import { Company } from '../../../test/tls/company.ts';
+import { NodeId } from '../../base/units.ts';
+import { fingerprintOf } from '../../io/certificate-chain.ts';
 
 const N1 = 'mq-raft-ca/issued/n1.pem';
 const CA = 'mq-raft-ca/ca.crt';
 
 async function anAuthority() {
-  const terminal = new MemoryTerminal((_, address) => reportOf(address));
+  const revoked: { fingerprint: string; name: string; atMs: number }[] = [];
+  const terminal = new MemoryTerminal(({ kind }) => {
+    if (kind === 'certificateList') return answered({ kind, revoked, members: [] });
+    return kind === 'topicList' ? answered({ kind, topics: [] }) : reportOf('n1');
+  });
+  const report = aMembersReport({ removed: [NodeId('n9')] });
+  terminal.cluster.answerAdmin = ({ request: { kind } }) => ({
+    kind: 'answer',
+    response:
+      kind === 'members' ? { kind, report } : { kind: 'health', health: aHealth(NodeId('n1')) },
+  });
   const { files } = terminal;
   // The fixture keeps user files apart from its disk.
   terminal.disk.list = async (folder) =>
     [...files.keys()].filter((path) => dirname(path) === folder).map((path) => basename(path));
   const cert = async (exit: number, ...args: readonly string[]): Promise<string> => {
+    if (files.has(CA)) files.set(resolve(CA), files.get(CA) ?? '');
     terminal.stdout.text = '';
     terminal.stderr.text = '';
     equal(await terminal.run('cert', ...args), exit, terminal.stderr.text);
@@ -22,7 +36,8 @@ async function anAuthority() {
   };
   await cert(0, 'init');
   await cert(0, 'issue', 'n1', '--host', 'MQ1.example.com:10912, 10.0.0.1', '--host', '[::1]:1');
-  return { cert, files, read: (path: string) => new X509Certificate(files.get(path) ?? '') };
+  const read = (path: string) => new X509Certificate(files.get(path) ?? '');
+  return { cert, files, read, revoked, terminal };
 }
 
 test('an issued certificate has its identity and hosts, and is signed by the authority', async () => {
@@ -53,12 +68,44 @@ test('a rotation cannot finish while a certificate of the old authority is left'
   equal(files.get(CA)?.match(/BEGIN/g)?.length, 2);
   match(await cert(4, 'rotate'), /already in progress/);
   match(await cert(4, 'rotate', '--finish'), /n1\.pem/);
-  await cert(0, 'renew', '--all');
+  await cert(0, 'renew', '--all', '--ca', CA);
   await cert(0, 'rotate', '--finish');
   equal(files.get(CA)?.match(/BEGIN/g)?.length, 1);
   ok(read(N1).verify(read(CA).publicKey));
   notEqual(read(N1).issuer, old.issuer);
   deepEqual([read(N1).subjectAltName, read(N1).validTo], [old.subjectAltName, old.validTo]);
+});
+
+test('--all renews nothing for a revoked person or a removed node, and a rotation ends without them', async () => {
+  const { cert, read, revoked, terminal } = await anAuthority();
+  const printOf = (name: string) => fingerprintOf(read(`mq-raft-ca/issued/${name}.pem`));
+  await cert(0, 'issue', 'n9', '--host', '10.0.0.9');
+  for (const name of ['gone', 'careless']) {
+    await cert(0, 'issue', name, '--role', 'user');
+    revoked.push({ fingerprint: printOf(name), name, atMs: 1 });
+  }
+  // Only the exposed key of this one is revoked.
+  await cert(0, 'renew', 'careless');
+  await cert(0, 'rotate');
+  const names = ['n1', 'careless', 'gone', 'n9'];
+  const before = names.map(printOf);
+  await cert(0, 'renew', '--all', '--ca', CA);
+  deepEqual(
+    names.filter((name, at) => printOf(name) !== before[at]),
+    ['n1', 'careless'],
+  );
+  match(terminal.stderr.text, /not renewed: gone is revoked.*not renewed: n9 was removed/s);
+  await cert(0, 'rotate', '--finish');
+});
+
+test('--all renews nothing unless the cluster of the authority says who is revoked', async () => {
+  const { cert, files, terminal } = await anAuthority();
+  const before = new Map(files);
+  match(await cert(4, 'renew', '--all'), /name the certificates/);
+  terminal.nameServers[0]!.isUp = false;
+  match(await cert(4, 'renew', '--all', '--ca', CA), /name the certificates/);
+  deepEqual(files, before);
+  await cert(0, 'renew', 'n1');
 });
 
 test('mistakes are explained and overwrite nothing', async () => {

@@ -1,4 +1,4 @@
-/** `mq-raft cert init|issue|renew|rotate|show`: the cluster's own certificate authority. Works on local files only. */
+/** `mq-raft cert init|issue|renew|rotate|show`: the cluster's own certificate authority. Only `renew --all` asks the cluster. */
 
 import { basename } from 'node:path';
 import { type Command, Option } from 'commander';
@@ -50,7 +50,13 @@ interface Job {
   readonly args: readonly string[];
 }
 
-export const AUTHORITY_VERBS: readonly Verb[] = [
+/** Asks the cluster. Its result words why a certificate must not be renewed, or is null. */
+export type FindEnded = (
+  invocation: Invocation,
+  authority: ClusterAuthority,
+) => Promise<(file: CertificateFile) => string | null>;
+
+export const authorityVerbs = (findEnded: FindEnded): readonly Verb[] => [
   {
     name: 'init',
     short: null,
@@ -91,9 +97,9 @@ Examples:
     build: (command, run) => {
       command
         .argument('[names...]', 'names given to `cert issue`')
-        .option('--all', 'every issued certificate')
+        .option('--all', 'all but revoked ones and removed nodes; asks the cluster')
         .option('--valid-for <duration>', 'lifetime (default: as before)', parseValidity);
-      perform(command, run, renew);
+      perform(command, run, (job) => renew(job, findEnded));
     },
   },
   {
@@ -176,7 +182,7 @@ function issue({ args: [name = ''], authority, invocation, options }: Job): CliE
   return CLI_EXIT.ok;
 }
 
-async function renew({ args, authority, invocation, options }: Job): Promise<CliExit> {
+async function renew({ args, authority, invocation, options }: Job, findEnded: FindEnded) {
   const hasNames = args.length > 0;
   if (hasNames === (options.all === true))
     throw usageError('Give either the names to renew or --all');
@@ -193,7 +199,16 @@ async function renew({ args, authority, invocation, options }: Job): Promise<Cli
       todo: 'list them with `mq-raft cert show`',
     });
   }
-  const chosen = issued.filter((file) => !hasNames || names.includes(fileNameOf(file)));
+  const endOf = hasNames ? () => null : await findEnded(invocation, authority);
+  const chosen: CertificateFile[] = [];
+  for (const file of issued.filter((each) => !hasNames || names.includes(fileNameOf(each)))) {
+    const end = endOf(file);
+    if (end === null) chosen.push(file);
+    else {
+      authority.markEnded(file);
+      invocation.note(`not renewed: ${fileNameOf(file)} ${end}`);
+    }
+  }
   printCertificates(
     invocation,
     chosen.map((file) => authority.renew(file, options.validFor)),

@@ -25,6 +25,9 @@ export const AUTHORITY_VALIDITY_MS = 3_650 * DAY_MS;
 export const VALIDITY_MS_DEFAULT = 365 * DAY_MS;
 /** Certificates are backdated for machines whose clocks run behind. */
 const BACKDATE_MS = 3_600_000;
+/** Readers of PEM skip text outside its blocks. */
+const ENDED_LINE =
+  'Revoked or removed. A rotation of the authority does not wait for this certificate.\n';
 export const [SECRET_MODE, PUBLIC_MODE] = [0o600, 0o644];
 
 export interface CertificateFile {
@@ -109,6 +112,12 @@ export class ClusterAuthority {
     });
   }
 
+  /** The file stays, so that its name is not issued again by mistake. */
+  markEnded({ path }: CertificateFile): void {
+    const text = readPemText(path, this.#world);
+    if (!text.includes(ENDED_LINE)) this.#world.files.write(path, text + ENDED_LINE, SECRET_MODE);
+  }
+
   beginRotation(): void {
     this.#signer();
     const trusted = this.trusted();
@@ -123,7 +132,10 @@ export class ClusterAuthority {
   async finishRotation(): Promise<void> {
     const { cert } = this.#signer();
     const { publicKey } = new X509Certificate(cert);
-    const stale = (await this.issued()).filter(({ certificate }) => !certificate.verify(publicKey));
+    const stale = (await this.issued()).filter(
+      ({ certificate, path }) =>
+        !certificate.verify(publicKey) && !readPemText(path, this.#world).includes(ENDED_LINE),
+    );
     if (stale.length > 0) {
       throw refusal(
         `Still signed by the old authority: ${stale.map(({ path }) => path).join(', ')}`,

@@ -181,6 +181,20 @@ test("the line to paste leaves out a member that the operator's authority does n
   match(text, /warning: n1 is left out/);
 });
 
+test('the folders of the machines follow the key', async (t) => {
+  const { copyTo, files, rotate, terminal } = await openScene(t);
+  new ProductionDirectory('/ops', terminal.environment()).create();
+  const copies = ['n0', 'archiver'].map((name) => `/ops/mq-raft-${name}/access.key`);
+  for (const path of copies) terminal.files.set(path, `${OLD.text}\n`);
+  terminal.disk.list = async () => ['access.key', 'ca', 'mq-raft-n0', 'mq-raft-archiver'];
+  terminal.onCommand = () => {
+    copyTo(SERVERS);
+    return null;
+  };
+  equal(await rotate('--yes', '--copy-with', 'push {file}'), 0, terminal.stderr.text);
+  for (const path of copies) equal(files.read(path), files.read(PATH));
+});
+
 test('`cluster apply` rotates to the key-generation of its file, once', async (t) => {
   const { copyTo, files, terminal } = await openScene(t);
   new ProductionDirectory('/ops', terminal.environment()).create();

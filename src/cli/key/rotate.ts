@@ -1,4 +1,5 @@
 /** `mq-raft key rotate`: writes the key file of each step, and goes on when every server has taken it. */
+import { dirname, normalize } from 'node:path';
 import { delay } from '../../io/pause.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import type { FileKey } from '../../protocol/security/key-file.ts';
@@ -10,6 +11,7 @@ import type { Invocation } from '../invocation/invocation.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
 import { jsonLine } from '../output/json.ts';
 import { type KeyFiles, type Rotation, STEPS } from '../production/key-files.ts';
+import { ProductionDirectory } from '../production/production-directory.ts';
 import { copyText, type Destinations } from './copy-lines.ts';
 import { type KeyHolders, keyHolders, labelOf, requireAllGroups } from './key-holders.ts';
 import { groupsToReseal, type Laggard, laggardsOf, laggardsText } from './laggards.ts';
@@ -50,8 +52,10 @@ export class KeyRotation {
     const { files, generation = files.inUse.generation + 1, isDryRun } = this.#options;
     const { clock } = this.#invocation.environment;
     const { inUse, rotation: begun } = files;
-    if (!files.isShortOf(generation))
+    if (!files.isShortOf(generation)) {
+      if (!isDryRun) await this.#updateFolders();
       return this.#end('alreadySo', inUse, `the key is of generation ${inUse.generation} already`);
+    }
     if (begun !== null) this.#signFor(begun);
     const holders = await keyHolders(this.#invocation, [inUse.fingerprint]);
     this.#requireWholeCluster(holders);
@@ -63,6 +67,7 @@ export class KeyRotation {
     if (begun === null) await this.#confirm(steps);
     let rotation = begun ?? files.begin(generation, clock.wallMs());
     for (;;) {
+      await this.#updateFolders();
       const laggards = await this.#untilDone(rotation);
       if (laggards.length > 0) return this.#pending(rotation, laggards);
       const following = files.advance(rotation, clock.wallMs());
@@ -72,6 +77,13 @@ export class KeyRotation {
     const exit = this.#done(rotation);
     // The rotation that was resumed may have been one to an earlier generation.
     return files.isShortOf(this.#options.generation ?? 0) ? this.run() : exit;
+  }
+
+  async #updateFolders(): Promise<void> {
+    const { path } = this.#options.files;
+    const directory = new ProductionDirectory(dirname(path), this.#invocation.environment);
+    if (directory.keyPath === normalize(path) && directory.exists)
+      await directory.updateKeyCopies();
   }
 
   /** Credentials that rest on the old key would end with it, before the last server has been asked. */

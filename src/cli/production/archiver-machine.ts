@@ -104,7 +104,7 @@ command -v mq-raft >/dev/null || refuse 'mq-raft is not installed for all users 
   refuse "$etc/archive.key differs, and may be the only copy of a rotated key. Copy the key that opens the archive to both places."
 for secret in access.key s3.env; do
   [ ! -s $etc/$secret ] || [ ! -s $secret ] || cmp -s $secret $etc/$secret ||
-    refuse "$etc/$secret differs. If it is no longer needed, move it away."
+    refuse "$etc/$secret differs, and may have been rotated. Copy the current one to both places."
 done
 
 id mq-raft >/dev/null 2>&1 || useradd --system --user-group mq-raft

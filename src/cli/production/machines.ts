@@ -151,7 +151,7 @@ same() {
 command -v mq-raft-${broker === null ? 'namesrv' : 'broker'} >/dev/null || refuse 'mq-raft is not installed for all users (docs/install.md).'
 ${guards.join('\n')}
 [ ! -e $etc/access.key ] || cmp -s access.key $etc/access.key ||
-  refuse "$etc/access.key is the key of another cluster. If that is no longer needed, move it away."
+  refuse "$etc/access.key differs. After a key rotation, copy the current key to both places. Move it away only if it is the key of another cluster."
 for pem in *.pem; do
   [ ! -e "$etc/$pem" ] || cmp -s "$pem" "$etc/$pem" ||
     refuse "$etc/$pem differs, and may have been renewed. Copy the current certificate to both places."

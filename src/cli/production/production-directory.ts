@@ -160,6 +160,17 @@ export class ProductionDirectory {
     return this.describe(machine);
   }
 
+  /** Gives the machines' folders the present key file, so that none installs a retired key. */
+  async updateKeyCopies(): Promise<void> {
+    const { files, stores } = this.#world;
+    const key = this.#read(this.keyPath);
+    for (const name of await stores.disk.list(this.path)) {
+      const path = join(this.path, name, 'access.key');
+      if (name.startsWith('mq-raft-') && files.exists(path) && files.read(path) !== key)
+        files.write(path, key, SECRET_MODE);
+    }
+  }
+
   describe(machine: Machine): WrittenMachine {
     const { name, host, broker, nameServer } = machine;
     const [path, there] = [this.folderOf(machine), `mq-raft-${name}`];
