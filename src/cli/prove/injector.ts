@@ -56,6 +56,8 @@ export function victimsOf(
 
 export class Injector {
   readonly records: FaultRecord[] = [];
+  /** What the run waits for now, for the progress line. */
+  awaited: string | null = null;
   readonly #stage: Stage;
 
   constructor(stage: Stage) {
@@ -66,17 +68,21 @@ export class Injector {
   async untilHealthy(): Promise<void> {
     const { cluster, fleet, plan } = this.#stage;
     const endMs = fleet.nowMs + plan.patienceMs;
-    for (;;) {
-      const unwell = cluster?.unwell(await cluster.look()) ?? [];
-      if (unwell.length > 0) await fleet.wait();
-      else if (isFlowing(await fleet.measure(STEADY_MS))) return;
-      if (fleet.nowMs < endMs) continue;
-      const error = fleet.lastError;
-      const states = unwell.map(({ node, state }) => `${node}: ${state}`).join(', ');
-      const why = states || `sends fail or are slow${error ? `: ${error}` : ''}`;
-      throw new GivenUp(
-        `the cluster was not healthy within ${plan.patienceMs / SECOND_MS} s (${why})`,
-      );
+    try {
+      for (;;) {
+        const unwell = cluster?.unwell(await cluster.look()) ?? [];
+        if (unwell.length > 0) await fleet.wait();
+        const states = unwell.map(({ node, state }) => `${node}: ${state}`).join(', ');
+        const why = states || stallOf(await fleet.measure(STEADY_MS), fleet.lastError);
+        if (why === null) return;
+        this.awaited = `health: ${why}`;
+        if (fleet.nowMs < endMs) continue;
+        throw new GivenUp(
+          `the cluster was not healthy within ${plan.patienceMs / SECOND_MS} s (${why})`,
+        );
+      }
+    } finally {
+      this.awaited = null;
     }
   }
 
@@ -97,6 +103,7 @@ export class Injector {
       const what = `transfer the leadership from ${first.node}`;
       return this.#measured({ ...about, what }, () => this.#transfer(first));
     }
+    await this.#requireRestorable(action, victims);
     if (whom !== 'all' && !plan.allowed.includes('no-quorum')) {
       const stopped = (await cluster?.stoppedWithout(victims)) ?? [];
       if (stopped.length > 0)
@@ -132,6 +139,28 @@ export class Injector {
     }
     fleet.close(earlier);
     return false;
+  }
+
+  /** @throws GivenUp */
+  async #requireRestorable(action: Break, victims: readonly Victim[]): Promise<void> {
+    const { breaker, fleet } = this.#stage;
+    const failure = await this.#awaiting(
+      'the restore command, as a trial',
+      breaker?.rehearse(action, victims),
+    );
+    if (failure)
+      throw new GivenUp(`the fault was not caused, because it could not be undone: ${failure}`);
+    // Ends the run after a Ctrl-C during the trial.
+    await fleet.wait();
+  }
+
+  async #awaiting<T>(what: string, work: Promise<T> | undefined): Promise<T | undefined> {
+    this.awaited = what;
+    try {
+      return await work;
+    } finally {
+      this.awaited = null;
+    }
   }
 
   /** @param act resolves to a doubt that the fault happened */
@@ -197,8 +226,11 @@ export class Injector {
     } finally {
       stop.abort();
       await applied;
-      const failure = await breaker.restore(action, victims);
-      if (failure !== null) this.#stage.say(`  not restored: ${failure}`);
+      const failure = await this.#awaiting(
+        'the restore command to succeed',
+        breaker.restore(action, victims),
+      );
+      if (failure) this.#stage.say(`  not restored: ${failure}`);
     }
     const failure = await applying;
     return async (): Promise<string | undefined> => {
@@ -228,9 +260,12 @@ function isTroubled({ sample }: Window): boolean {
   return sample.troubleCount > 0 || sample.gapMs > STEADY_MS;
 }
 
-function isFlowing(window: Window): boolean {
-  const { acknowledgedCount, deliveryCount, dueCount } = window.sample;
-  return (
-    acknowledgedCount > FLOWING_SHARE_MIN * dueCount && deliveryCount > 0 && !isTroubled(window)
-  );
+/** @returns why the load does not flow; null if it does */
+function stallOf({ sample }: Window, lastError: string | null): string | null {
+  const { acknowledgedCount, deliveryCount, dueCount, gapMs, troubleCount } = sample;
+  if (troubleCount > 0) return `sends fail or are slow${lastError ? `: ${lastError}` : ''}`;
+  if (gapMs > STEADY_MS) return 'sends pause for over a second';
+  if (acknowledgedCount <= FLOWING_SHARE_MIN * dueCount)
+    return `${acknowledgedCount} of ${Math.round(dueCount)} due sends are acknowledged; lower --rate`;
+  return deliveryCount > 0 ? null : 'the consumers receive nothing';
 }

@@ -80,7 +80,7 @@ class Scene extends MemoryTerminal {
       },
       answerTransactions: () => {},
       receive: async ({ topic }) => {
-        requireUp(!this.isDown && (this.readsAfterKill || this.commands.length === 0));
+        requireUp(!this.isDown && (this.readsAfterKill || !this.commands.includes('off a')));
         const isDue = (it: LoadMessage) =>
           it.topic === topic && (it.deliverAt?.getTime() ?? 0) <= clock.wallMs();
         const due = this.stored.filter(isDue);
@@ -99,7 +99,7 @@ test('an honest server passes, and the machine is restored', async () => {
   const scene = new Scene();
   const { code, json } = await scene.prove(`${SERVER} --rate 300`);
   deepEqual([code, json.verdict], [0, 'passed'], scene.stdout.text);
-  deepEqual(scene.commands, ['off a', 'on a kill']);
+  deepEqual(scene.commands, ['on a kill', 'off a', 'on a kill']);
   ok(json.faults[0].gapMs >= 3_000);
   const report = scene.files.get('mq-raft-prove.html') ?? '';
   match(report, /<h1>passed<\/h1>.*Throughput.*kill a/s);
@@ -128,11 +128,34 @@ for (const [what, rate, change, want] of [
   });
 }
 
+test('nothing is killed if the restore command cannot run', async () => {
+  const scene = new Scene();
+  const { onCommand } = scene;
+  scene.onCommand = (words) => (words[0] === 'on' ? 'spawn on ENOENT' : onCommand(words));
+  const { code, json } = await scene.prove(`${SERVER} --rate 100 --patience 5s`);
+  deepEqual([code, scene.commands], [12, []]);
+  match(json.reasons.join(), /`on a kill` failed: spawn on ENOENT/);
+  doesNotMatch(scene.stderr.text, /not restored/);
+});
+
+test('a wait for health says what is wrong', async () => {
+  const scene = new Scene();
+  scene.onCommand = (words) => {
+    scene.isDown ||= words[0] === 'off';
+    return null;
+  };
+  await scene.prove(`${SERVER} --rate 100 --patience 30s`);
+  match(scene.stderr.text, /waiting for health: sends fail.*down/);
+});
+
 test('Ctrl-C during a fault restores the machine', async () => {
   const scene = new Scene();
   scene.onKill = () => scene.interruptNow();
   const { code, json } = await scene.prove(`${SERVER} --rate 100`);
-  deepEqual([code, json.verdict, scene.commands], [130, 'inconclusive', ['off a', 'on a kill']]);
+  deepEqual(
+    [code, json.verdict, scene.commands],
+    [130, 'inconclusive', ['on a kill', 'off a', 'on a kill']],
+  );
 });
 
 test('the search finds the capacity, holds half of it, and says if the client was the limit', async () => {
@@ -189,6 +212,19 @@ test('the files of commands in the manual are valid', () => {
   ];
   equal(blocks.length, 2);
   for (const [, text = ''] of blocks) ok(fileOf(text).breaks.has('kill'));
+});
+
+test("the manual's patterns for systemctl match every broker, and not their target", () => {
+  const patterns = readFileSync('docs/operations/prove.md', 'utf8').match(/mq-raft-\S*\*[\w.]*/g);
+  const units = ['mq-raft-broker.service', 'mq-raft-broker-2.service', 'mq-raft-brokers.target'];
+  equal(patterns?.length, 3);
+  for (const pattern of patterns) {
+    const glob = new RegExp(`^${pattern.replace('*', '.*')}$`);
+    deepEqual(
+      units.filter((unit) => glob.test(unit)),
+      units.slice(0, 2),
+    );
+  }
 });
 
 test('the error for a file of commands stays short, whatever the file holds', () => {

@@ -113,6 +113,7 @@ export class Trial {
     for (;;) {
       const late = fleet.topics.find((topic) => !isReady(topic));
       if (late === undefined) return;
+      this.#doing = `warming up: waiting to ${verb} ${late.name}`;
       if (fleet.nowMs >= endMs)
         throw new GivenUp(`cannot ${verb} ${late.name}: ${fleet.lastError ?? 'nothing came'}`);
       await fleet.wait();
@@ -245,7 +246,9 @@ export class Trial {
 
   #progressText(): string {
     const fleet = this.#fleet;
-    const head = `${this.#timeText()}  ${this.#doing} ...`;
+    const { awaited } = this.#injector;
+    const doing = awaited === null ? this.#doing : `waiting for ${printable(awaited)}`;
+    const head = `${this.#timeText()}  ${doing} ...`;
     const last = fleet.timeline.at(-2);
     if (last === undefined || fleet.total('sent') === 0) return head;
     const total = `${countText(fleet.total('acknowledged'))} acknowledged`;

@@ -16,6 +16,7 @@ export function devBreaker(control: DevControl): Breaker {
   return {
     breaks: ['kill', 'pause'],
     hitsMachine: () => false,
+    rehearse: async () => null,
     apply: (action, victims) => askEach(action === 'kill' ? 'kill' : 'pause', victims),
     restore: (_, victims) => askEach('restore', victims),
   };
@@ -29,6 +30,10 @@ export function commandBreaker(
   return {
     breaks: [...file.breaks.keys()],
     hitsMachine: (action) => file.breaks.get(action)?.join().includes('{host}') === true,
+    rehearse: async (action, victims) => {
+      const commands = commandsFor(file.restore, action, victims);
+      return firstOf(await Promise.all(commands.map((each) => runOnce(environment, each, NEVER))));
+    },
     apply: async (action, victims, signal) => {
       const commands = commandsFor(file.breaks.get(action) ?? [], action, victims);
       journal.note({ restores: commandsFor(file.restore, action, victims) });

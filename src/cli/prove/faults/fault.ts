@@ -21,6 +21,8 @@ export interface Breaker {
   readonly breaks: readonly Break[];
   /** Whether the fault hits every node on the victim's machine. */
   hitsMachine(action: Break): boolean;
+  /** Tries the restore once, on victims that are still whole. */
+  rehearse(action: Break, victims: readonly Victim[]): Promise<string | null>;
   apply(action: Break, victims: readonly Victim[], signal: AbortSignal): Promise<string | null>;
   /** Tries until it succeeds or its time is up. Ctrl-C does not end it. */
   restore(action: Break, victims: readonly Victim[]): Promise<string | null>;
