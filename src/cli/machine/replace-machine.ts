@@ -7,10 +7,11 @@ import { SMALL_FILE_SIZE_BYTES_MAX } from '../../base/text-file.ts';
 import { addAllowOption, type ChangeFlags } from '../change/change-options.ts';
 import { ClusterAccess } from '../cluster/file/cluster-access.ts';
 import type { ClusterFile } from '../cluster/file/cluster-file.ts';
+import { countedFormOf } from '../cluster/file/leaving-groups.ts';
 import { commandOf, problemsError } from '../cluster/file/output.ts';
 import { parseClusterFile } from '../cluster/file/parse.ts';
-import { survey } from '../cluster/file/survey.ts';
-import { requireMachine } from '../cluster/machines/group-admin.ts';
+import { type RunningGroup, type Survey, survey } from '../cluster/file/survey.ts';
+import { membersOn, requireMachine } from '../cluster/machines/group-admin.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { shellWord } from '../invocation/command-words.ts';
 import type { UserFiles } from '../invocation/environment.ts';
@@ -74,12 +75,23 @@ async function replace(invocation: Invocation, job: Job): Promise<number> {
       `${path} does not exist`,
       `give --file, or write it with \`mq-raft cluster export ${shellWord(path)}\``,
     );
-  const file = fileOf(path, before);
-  const access = new ClusterAccess(invocation, options, file, runCli);
-  const exit = await requireApplied(access, path);
+  const access = new ClusterAccess(invocation, options, fileOf(path, before), runCli);
+  const seen = await access.with(survey);
+  const file = fileOf(path, before, seen);
+  const omitted = seen.groups.filter(({ name }) => file.groups.every((each) => each.name !== name));
+  // A retirement can take days, and those of a lower count go in turn.
+  const leaving = omitted.some(({ isLeaving }) => isLeaving) ? omitted : [];
+  const exit = await requireApplied(access, path, leaving);
   if (exit !== CLI_EXIT.ok) return exit;
-  const after = replacedFile(before, { from, to, usedIds: await usedIdsOf(access, job) });
-  requireChanged(file, fileOf(`${path}, with ${to}`, after), job);
+  const after = replacedFile(before, { from, to, usedIds: usedIdsOf(seen, job) });
+  const changed = fileOf(`${path}, with ${to}`, after, seen);
+  requireChanged(file, changed, job);
+  for (const { name, report } of leaving.filter((each) => !countedFormOf(changed, each))) {
+    for (const { nodeId } of membersOn(from, report))
+      note(
+        `warning: ${nodeId} of ${name} is not replaced, because the file lacks that broker group; use \`mq-raft member replace\``,
+      );
+  }
 
   const read: UserFiles['read'] = (asked, sizeBytesMax) =>
     asked === path ? after : environment.files.read(asked, sizeBytesMax);
@@ -89,8 +101,9 @@ async function replace(invocation: Invocation, job: Job): Promise<number> {
   );
   const allowed = (options.allow ?? []).flatMap((risk) => ['--allow', risk]);
   const apply = ['cluster', 'apply', path, '--prune', ...allowed];
+  const repair = [...apply, '--no-retire'];
   let plan = '';
-  const verdict = await trial.run([...apply, '--dry-run'], (text) => {
+  const verdict = await trial.run([...repair, '--dry-run'], (text) => {
     plan += text;
   });
   if (options.dryRun || verdict !== CLI_EXIT.ok) {
@@ -104,17 +117,21 @@ async function replace(invocation: Invocation, job: Job): Promise<number> {
   const written = `${path} has the new nodes. To continue later: ${commandOf({ words: apply })}`;
   note(written);
   invocation.changesMade.push(written);
-  return access.run([...apply, '--yes', ...(options.wait ? [] : ['--no-wait'])]);
+  return access.run([...repair, '--yes', ...(options.wait ? [] : ['--no-wait'])]);
 }
 
-function fileOf(name: string, text: string): ClusterFile {
-  const parsed = parseClusterFile(text);
+function fileOf(name: string, text: string, seen?: Survey): ClusterFile {
+  const parsed = parseClusterFile(text, [...(seen?.retired.keys() ?? [])]);
   if ('file' in parsed) return parsed.file;
   throw problemsError(name, CLI_EXIT.usage, parsed.problems);
 }
 
 /** `--prune` would also remove whatever else the file lacks. @returns the exit code of a dry run that has failed */
-async function requireApplied(access: ClusterAccess, path: string): Promise<number> {
+async function requireApplied(
+  access: ClusterAccess,
+  path: string,
+  leaving: readonly RunningGroup[],
+): Promise<number> {
   let printed = '';
   const words = ['cluster', 'apply', path, '--dry-run', '-o', 'json'];
   const exit = await access.run(words, (text) => {
@@ -123,7 +140,10 @@ async function requireApplied(access: ClusterAccess, path: string): Promise<numb
   const line = printed.split('\n').find((each) => each.includes('"clusterPlan"'));
   if (line === undefined) return exit === CLI_EXIT.ok ? CLI_EXIT.failure : exit;
   const { steps, kept } = PLAN.parse(JSON.parse(line));
-  const [first] = [...steps, ...kept.map((what) => `the file lacks ${what}`)];
+  const lacked = kept.filter((what) =>
+    leaving.every(({ name }) => what !== `broker group ${name}`),
+  );
+  const [first] = [...steps, ...lacked.map((what) => `the file lacks ${what}`)];
   if (first === undefined) return CLI_EXIT.ok;
   throw new CliError({
     exit: CLI_EXIT.refused,
@@ -133,8 +153,7 @@ async function requireApplied(access: ClusterAccess, path: string): Promise<numb
   });
 }
 
-async function usedIdsOf(access: ClusterAccess, { from }: Job): Promise<readonly string[]> {
-  const { absence, groups, silent } = await access.with(survey);
+function usedIdsOf({ absence, groups, silent }: Survey, { from }: Job): readonly string[] {
   for (const error of [absence, ...silent.values()]) if (error !== null) throw error;
   const reports = groups.map(({ report }) => report);
   requireMachine(from, reports);

@@ -38,7 +38,7 @@ export async function requireVacant(
     );
 }
 
-function probe({ environment, timeoutMs }: Invocation, address: string): Promise<Port> {
+export function probe({ environment, timeoutMs }: Invocation, address: string): Promise<Port> {
   return new Promise((resolve) => {
     const stream = environment.openStream(address, null);
     const end = (port: Port): void => {

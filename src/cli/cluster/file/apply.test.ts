@@ -20,6 +20,7 @@ import {
 import { NodeId } from '../../../base/units.ts';
 import { type AdminCall, type AdminResponse, isChange } from '../../../protocol/admin/admin.ts';
 import type { BrokerResponse } from '../../../protocol/broker-api.ts';
+import { SERVED_LEVEL_MIN } from '../../../protocol/level-of.ts';
 
 const FILE = `cluster: dev
 name-servers: [127.0.0.1]
@@ -36,6 +37,7 @@ class Scene extends MemoryTerminal {
   readonly removed: NodeId[] = [];
   readonly changes: string[] = [];
   isCaughtUp = true;
+  featureLevel = aMembersReport().featureLevel;
   /** After each change, further changes time out for this long. */
   silenceMs = 0;
   #silentUntilMs = Number.NEGATIVE_INFINITY;
@@ -68,10 +70,13 @@ class Scene extends MemoryTerminal {
   }
 
   #answer({ request, options }: AdminCall): AdminResponse {
-    const { members, removed } = this;
+    const { featureLevel, members, removed } = this;
     const voters = members.flatMap(({ nodeId, role }) => (role === 'voter' ? nodeId : []));
     if (request.kind === 'members')
-      return { kind: 'members', report: aMembersReport({ members, voters, removed }) };
+      return {
+        kind: 'members',
+        report: aMembersReport({ members, voters, removed, featureLevel }),
+      };
     if (request.kind === 'health') return { kind: 'health', health: aHealth(NodeId('n1')) };
     if (request.kind === 'catchup') {
       const state = this.isCaughtUp ? 'caughtUp' : 'copying';
@@ -201,6 +206,42 @@ test('apply does not wait for a cluster that refuses its credentials', async () 
       : answerAdmin(call, address);
   equal(await scene.apply(NEW_DISK, '--prune', '--yes', '--wait', '30s'), 1, scene.stderr.text);
   match(scene.stderr.text, /error: .*token has expired/s);
+});
+
+test('machine replace neither waits for a retirement that is under way, nor begins one', async () => {
+  for (const isLeaving of [true, false]) {
+    const scene = new Scene();
+    const routes = [aGroupRoute(['n1']), aGroupRoute(['b1'], { group: 'broker-b' })];
+    scene.nameServers[0]!.routesNow = routes;
+    const brokerGroups = [{ brokerGroup: 'broker-b', isLeaving }];
+    const state = { kind: 'catalogueState', phase: 'home', brokerGroups };
+    const { answer } = scene.cluster;
+    scene.featureLevel = SERVED_LEVEL_MIN;
+    scene.cluster.answer = (request, address) => {
+      if (request.kind === 'settingList') return answered({ kind: 'settings', settings: [] });
+      const isState = request.kind === 'catalogueState';
+      return isState ? answered(state as unknown as BrokerResponse) : answer(request, address);
+    };
+    scene.files.set('cluster.yaml', FILE);
+    equal(
+      await scene.run('machine', 'replace', '10.0.0.3', '--yes'),
+      isLeaving ? 0 : 4,
+      scene.stderr.text,
+    );
+    deepEqual(scene.changes, isLeaving ? IN_PLACE : []);
+    // Its nodes are not those that a count derives.
+    if (isLeaving) match(scene.stderr.text, /warning: n3 of broker-b is not replaced/);
+  }
+});
+
+test('a wait for new brokers names those that do not run', async () => {
+  const scene = new Scene();
+  scene.hide([]);
+  await scene.apply(FILE, '--no-wait');
+  scene.hide(['10.0.0.1:10912', '10.0.0.2:10912']);
+  equal(await scene.apply(FILE, '--wait', '3s'), 7);
+  for (const { text } of [scene.stderr, scene.stdout])
+    match(text, /waiting for .*; n3 to start \(nothing answers at 10.0.0.3:10912.*journalctl/);
 });
 
 test('replace --in-place resumes, and repeats no step', async () => {

@@ -1,6 +1,6 @@
 /** `mq-raft cluster apply`: shows how a cluster differs from its file, and changes the cluster to match. */
 
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { SMALL_FILE_SIZE_BYTES_MAX } from '../../../base/text-file.ts';
 import { NoNodesKnown } from '../../../client/node-directory.ts';
 import type { LineProblem } from '../../../config/yaml-file.ts';
@@ -17,7 +17,7 @@ import {
 import { typedConfirmation } from '../../invocation/typed-confirmation.ts';
 import type { Verb } from '../../invocation/verb.ts';
 import { KeyFiles } from '../../production/key-files.ts';
-import { ADMINISTRATOR } from '../../production/production-directory.ts';
+import { ADMINISTRATOR, type ProductionDirectory } from '../../production/production-directory.ts';
 import type { RunCli } from '../../support/support-files.ts';
 import { requireVacant } from './address-check.ts';
 import { ClusterAccess } from './cluster-access.ts';
@@ -37,6 +37,8 @@ interface ApplyOptions
   extends GlobalOptions,
     Pick<ChangeFlags, 'dryRun' | 'yes' | 'wait' | 'allow'> {
   readonly prune?: true;
+  /** false: `machine replace` repairs, and leaves the retirements alone. */
+  readonly retire: boolean;
   readonly clusterDir?: string;
 }
 
@@ -58,6 +60,7 @@ Examples:
         .argument('<file>', 'see docs/operations/cluster-file.md, or `cluster export`')
         .option('--dry-run', 'show the differences, and change nothing')
         .option('--prune', 'replace, remove or retire what is not in the file')
+        .addOption(new Option('--no-retire').hideHelp())
         .option('--yes', 'do not ask')
         .option('--wait [duration]', 'wait this long for the machines (default: 24h)', (text) =>
           parseDurationMs(text),
@@ -99,28 +102,30 @@ async function apply(
     invocation.note(`warning: ${path}:${first.obsoleteLine}: ${OBSOLETE_SETTING.warning}`);
   const access = new ClusterAccess(invocation, options, first, runCli);
   const directory = access.directoryFor(path, options.clusterDir);
-  if (new Folders(directory, first, invocation.environment).founding.isNew)
-    access.keyPath = directory.keyPath;
-  const { variables } = invocation.environment;
-  const isReachGiven = (options.ca ?? variables['MQ_RAFT_CA']) !== undefined;
-  if (!isReachGiven && directory.hasIssued(ADMINISTRATOR)) access.directory = directory;
-  if (directory.exists && first.keyGeneration !== undefined) {
-    const { rotation } = new KeyFiles(directory.keyPath, invocation.environment.files);
-    if (rotation?.step === 'drop') await access.outliveToken(directory);
-  }
+  await chooseCredentials(access, directory, first, options, invocation);
   const seen = await access.with(survey);
   const file = clusterFileOf(path, text, [...seen.retired.keys()]);
   const all = new Folders(directory, file, invocation.environment);
   const founding = foundingOf(file, seen, all, access);
   const prunes = options.prune === true;
   const folders = founding.isNew || directory.exists ? all : null;
-  const ofServers = driftOf(file, seen, founding.groups, prunes);
+  const ofServers = driftOf(file, seen, founding.groups, prunes, options.retire);
   const drift = withKeyStep(ofServers, file, folders?.directory, invocation.environment.files);
   const wordsOf = (step: Step) => [
     ...step.words,
     ...flagsOf(step, options, folders, file, founding),
   ];
-  const job = { invocation, access, path, file, folders, founding, prunes, wordsOf };
+  const job = {
+    invocation,
+    access,
+    path,
+    file,
+    folders,
+    founding,
+    prunes,
+    retires: options.retire,
+    wordsOf,
+  };
   requireFeasible(job, drift, seen);
   await requireVacantMachines(job, all.founding, seen);
   const isDryRun = options.dryRun === true;
@@ -153,6 +158,22 @@ async function apply(
   const waitMs =
     options.wait === false ? null : typeof options.wait === 'number' ? options.wait : WAIT_COPY_MS;
   return new StepRunner(job).run(seen, waitMs);
+}
+
+async function chooseCredentials(
+  access: ClusterAccess,
+  directory: ProductionDirectory,
+  file: ClusterFile,
+  options: ApplyOptions,
+  { environment }: Invocation,
+): Promise<void> {
+  if (new Folders(directory, file, environment).founding.isNew) access.keyPath = directory.keyPath;
+  const isReachGiven = (options.ca ?? environment.variables['MQ_RAFT_CA']) !== undefined;
+  if (!isReachGiven && directory.hasIssued(ADMINISTRATOR)) access.directory = directory;
+  if (directory.exists && file.keyGeneration !== undefined) {
+    const { rotation } = new KeyFiles(directory.keyPath, environment.files);
+    if (rotation?.step === 'drop') await access.outliveToken(directory);
+  }
 }
 
 /** @throws NoNodesKnown if a cluster that exists does not answer */

@@ -375,6 +375,36 @@ test('a lower count retires its last groups in turn, and the former count takes 
   deepEqual(stepsOf(counted(4), { ...seen, groups }), ['cluster retire broker-d --cancel']);
 });
 
+test('a retirement says how long the topics of its broker group make it last', () => {
+  const seen = running(counted(4));
+  const topic = { onceMs: 7 * 86_400_000, minRetentionMs: 0, queues: [] };
+  const groups = seen.groups.map((group, at) => {
+    const topics = new Map([['pay', { ...topic, unlistedCount: at === 3 ? 1 : 0 }]]);
+    return { ...group, topics } as unknown as RunningGroup;
+  });
+  const [idle, owner] = driftOf(read(counted(2)), { ...seen, groups }, [], true).steps;
+  match(idle?.remark ?? '', /^takes up to 10m /);
+  match(owner?.remark ?? '', /^takes up to 7d for the period of topic pay/);
+});
+
+test('a machine is replaced before a retirement, also in the broker group that leaves', () => {
+  const replaced = counted(1).replace('n3: h3', 'n4: h4');
+  const steps = stepsOf(replaced, running(counted(2), { dead: 'n3-b' }), true);
+  deepEqual(
+    steps.map((step) => step.replace(/ --.*?( \(later\))?$/, '$1')),
+    [
+      'member add n4',
+      'member replace n3 n4 (later)',
+      'member add n4-b',
+      'member replace n3-b n4-b (later)',
+      'cluster retire broker-b (later)',
+    ],
+  );
+  // A broker group that no count has derived is not moved to the machines of the first.
+  const apart = `${FILE}  broker-b:\n    voters: { b1: h4 }\n`;
+  deepEqual(stepsOf(FILE, running(apart), true), ['cluster retire broker-b']);
+});
+
 test('the brokers of retired groups get a line that stops them, unless another has their unit', () => {
   const nodesAt = (...all: string[]) =>
     all.map((raft) => ({ nodeId: 'x', raft, grpc: null, http: null }));

@@ -9,6 +9,7 @@ import {
 } from '../../../protocol/name-server-list.ts';
 import { ARCHIVE_LAG_MS_MAX } from '../../../protocol/requests/archive.ts';
 import type { ClusterFile, FileGroup } from './cluster-file.ts';
+import { countedFormOf, retirementText } from './leaving-groups.ts';
 import { addStep, type Changes, compareGroup, type Step, sitesSteps } from './member-steps.ts';
 import type { RunningGroup, Survey } from './survey.ts';
 import { topicSteps } from './topics.ts';
@@ -30,6 +31,7 @@ export function driftOf(
   survey: Survey,
   founding: readonly string[],
   prunes: boolean,
+  retires = true,
 ): Drift {
   const changes: Changes = { steps: [], joining: [], kept: [], problems: [] };
   const serving = survey.groups.filter(
@@ -73,16 +75,7 @@ export function driftOf(
     if (!serving.every(isSet)) changes.steps.push({ words, awaits: awaitsGroups, kind: 'setting' });
   }
   changes.steps.push(...topicSteps(file.topics, serving, awaitsGroups));
-  const known = [...survey.groups.map(({ name }) => name), ...survey.silent.keys()];
-  for (const name of known.filter((each) => file.groups.every((group) => group.name !== each))) {
-    // A broker group cannot begin to retire while another one's topics move to it.
-    const awaits =
-      awaitsGroups ??
-      (changes.steps.length + changes.joining.length === 0 ? null : 'the steps before');
-    if (prunes)
-      changes.steps.push({ words: ['cluster', 'retire', name], awaits, kind: 'retirement' });
-    else changes.kept.push(`broker group ${name}`);
-  }
+  compareOmitted(file, survey, { prunes, retires, awaitsGroups }, changes);
   const isArchived = ({ archive }: RunningGroup) =>
     archive !== undefined &&
     archive.url === file.archiver?.url &&
@@ -95,6 +88,38 @@ export function driftOf(
     absent,
     newArchiver: serving.some(isArchived) ? undefined : file.archiver,
   };
+}
+
+interface Pruning {
+  readonly prunes: boolean;
+  readonly retires: boolean;
+  readonly awaitsGroups: string | null;
+}
+
+/** The broker groups that the file no longer has. */
+function compareOmitted(
+  file: ClusterFile,
+  survey: Survey,
+  { prunes, retires, awaitsGroups }: Pruning,
+  changes: Changes,
+): void {
+  const known = [...survey.groups.map(({ name }) => name), ...survey.silent.keys()];
+  const leaving = known.filter((each) => file.groups.every((group) => group.name !== each));
+  // Repairs come before all retirements.
+  for (const running of prunes ? survey.groups.filter(({ name }) => leaving.includes(name)) : []) {
+    const counted = countedFormOf(file, running);
+    if (counted !== undefined) compareGroup(counted, running, prunes, changes);
+  }
+  for (const name of leaving) {
+    const running = survey.groups.find((group) => group.name === name);
+    // A broker group cannot begin to retire while another one's topics move to it.
+    const awaits =
+      awaitsGroups ??
+      (changes.steps.length + changes.joining.length === 0 ? null : 'the steps before');
+    const [words, remark] = [['cluster', 'retire', name], retirementText(running)];
+    if (!prunes) changes.kept.push(`broker group ${name}`);
+    else if (retires) changes.steps.push({ words, awaits, kind: 'retirement', remark });
+  }
 }
 
 /** A count skips a retired group, so it would found another one as soon as this one has left. */

@@ -17,6 +17,7 @@ import { NO_NOTES, notesOf } from './machine-notes.ts';
 import { addStep, type Step } from './member-steps.ts';
 import { isDegraded, outagesOf } from './outages.ts';
 import { commandOf, foundedText, printEnd, printInstall, problemsError } from './output.ts';
+import { startWaits } from './start-waits.ts';
 import { type Survey, survey } from './survey.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -32,6 +33,7 @@ export interface Undertaking {
   readonly folders: Folders | null;
   readonly founding: Founding;
   readonly prunes: boolean;
+  readonly retires: boolean;
   /** The step's arguments, with the operator's options. */
   readonly wordsOf: (step: Step) => readonly string[];
 }
@@ -55,7 +57,7 @@ export class StepRunner {
 
   /** @param waitMs null: the run ends when no step can run now */
   async run(first: Survey, waitMs: number | null): Promise<number> {
-    const { access, file, folders, invocation, path, prunes } = this.#job;
+    const { access, file, folders, invocation, path, prunes, retires } = this.#job;
     const { clock, files } = invocation.environment;
     const deadlineAtMs = clock.monotonicMs() + (waitMs ?? 0);
     this.#deadlineAtMs = waitMs === null ? null : deadlineAtMs;
@@ -63,7 +65,7 @@ export class StepRunner {
     let outageCount = 0;
     for (let seen = first; ; seen = await access.with(survey)) {
       this.#requireAdmitted(seen);
-      const ofServers = driftOf(file, seen, this.#founding.groups, prunes);
+      const ofServers = driftOf(file, seen, this.#founding.groups, prunes, retires);
       const drift = withKeyStep(ofServers, file, this.#job.folders?.directory, files);
       if (drift.problems.length > 0) throw problemsError(path, CLI_EXIT.conflict, drift.problems);
       const exit = await this.#advance(drift);
@@ -71,7 +73,10 @@ export class StepRunner {
       if (exit !== null) return exit;
       const waits =
         this.#setback === null
-          ? waitsOf(drift, seen, this.#founding)
+          ? [
+              ...waitsOf(drift, seen, this.#founding),
+              ...(await startWaits(invocation, drift, seen)),
+            ]
           : [`a retry (${this.#setback})`];
       if (waits.length === 0) {
         access.putContext(drift.nameServers.map(({ address }) => address));

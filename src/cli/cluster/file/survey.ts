@@ -13,13 +13,12 @@ import {
 } from '../../../client/node-directory.ts';
 import { AdminError, type AdminQuestion, isAdminAnswerTo } from '../../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../../protocol/admin/admin-report.ts';
-import { BrokerError } from '../../../protocol/broker-api.ts';
+import { BrokerError, type TopicDescription } from '../../../protocol/broker-api.ts';
 import { SERVED_LEVEL_MIN } from '../../../protocol/level-of.ts';
 import type { NameServerPlace } from '../../../protocol/name-server-list.ts';
 import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
 import type { SettingDescription } from '../../../protocol/requests/settings.ts';
 import type { SitesReport } from '../../../protocol/requests/sites.ts';
-import type { AllTopicSettings } from '../../../protocol/topic-settings.ts';
 import type { Invocation } from '../../invocation/invocation.ts';
 
 export interface RunningGroup {
@@ -32,7 +31,7 @@ export interface RunningGroup {
   readonly nameServers: readonly (readonly NameServerPlace[])[];
   /** Empty while a new broker group has not reached its feature level. */
   readonly settings: readonly SettingDescription[];
-  readonly topics: ReadonlyMap<string, AllTopicSettings>;
+  readonly topics: ReadonlyMap<string, TopicDescription>;
   /** The broker group has the catalogue, or follows it, or is the only broker group. */
   readonly hasJoined: boolean;
   readonly isLeaving: boolean;
