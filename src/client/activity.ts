@@ -68,6 +68,7 @@ function sumOf(a: GroupActivity, b: GroupActivity): GroupActivity {
     lagMs: Math.max(a.lagMs, b.lagMs),
     inFlightCount: a.inFlightCount + b.inFlightCount,
     deliveredCount: a.deliveredCount + b.deliveredCount,
+    ...((a.isFiltered || b.isFiltered) && { isFiltered: true }),
     ...((a.isPaused || b.isPaused) && { isPaused: true }),
   };
 }

@@ -35,7 +35,15 @@ test('a consumer that stops polling stays listed until its messages are acknowle
     'activity',
   );
   deepEqual(groups, [
-    { group: GROUP, lag: 1, lagMs: 7_000, inFlightCount: 1, memberCount: 0, deliveredCount: 1 },
+    {
+      group: GROUP,
+      lag: 1,
+      lagMs: 7_000,
+      inFlightCount: 1,
+      memberCount: 0,
+      deliveredCount: 1,
+      isFiltered: true,
+    },
   ]);
   deepEqual(
     topics.map((each) => [each.topic, each.storedCount, each.deliveredCount]),

@@ -194,6 +194,8 @@ test('what was given to a client that went meanwhile is visible again at once', 
   await send({ messageId: 'a' });
   await receive({ group: 'warm', batchSize: 1 });
   await receive({ group: GROUP, topic: TOPIC, filter: { tags: ['none'] } });
+  // The change of the filter has an entry of its own.
+  await receive();
   await send({ messageId: 'b' });
   replica.commitMode = 'held';
   const leaving = new AbortController();

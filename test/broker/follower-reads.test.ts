@@ -187,7 +187,12 @@ test('a reset reaches the consumer of a lagging follower when its permit ends', 
 });
 
 test('a follower applies the filter, and names the end of the queue that the leader knows', async () => {
-  const { call, follower, leader } = await withBacklog();
+  const { call, catchUp, follower, leader } = await withBacklog();
+  await leader.serve(pullAt(0, { filter: { tags: ['x'] } }), 'pulled');
+  // Until then, a member may still pull with the former filter.
+  await leader.clock.advanceSettling(PULL_LIMITS.silenceMsMax);
+  await leader.serve(pullAt(0, { filter: { tags: ['x'] } }), 'pulled');
+  catchUp();
   await sendNumbered(leader, 5, 'b');
   const { outcome, nextOffset, queueEnd } = await call(pullAt(2, { filter: { tags: ['x'] } }));
   deepEqual([outcome, nextOffset, queueEnd], ['passed', COUNT, COUNT + 5]);

@@ -20,6 +20,8 @@ test('polls for a tag with the hash of one that came back write nothing and end 
   const { send, receive, clock, watcher } = fixture;
   await send({ messageId: 'a', tag: 'Aa' });
   await receive({ ...tags('Aa'), invisibleMs: 1_000 });
+  // The change of the filter has an entry of its own.
+  await receive(tags('BB'));
   await clock.advanceSettling(2_000);
   const count = await entriesOf(fixture, async () => {
     const polling = receive({ ...tags('BB'), waitMs: 20_000 });

@@ -30,10 +30,10 @@ async function pollFor({ receive, clock }: Fixture, minutes: number, who: object
 
 test('two members that ask for different tags are told of, by name and once an hour', async () => {
   const { receive, clock, broker, events } = await opened();
-  for (let minute = 0; minute < 59; minute++) {
+  for (let round = 0; round < 3 * 59; round++) {
     await receive(asks('c1', 'a', 'b'));
     await receive(asks('c2', 'b'));
-    await clock.advanceSettling(MINUTE_MS);
+    await clock.advanceSettling(MINUTE_MS / 3);
   }
   const [told, ...others] = events;
   const subscribers = [
@@ -43,8 +43,8 @@ test('two members that ask for different tags are told of, by name and once an h
   deepEqual(told, { kind: 'mixed', group: GROUP, topic: TOPIC, subscribers });
   deepEqual(others, []);
   equal(broker.mixedSubscriptions().length, 1);
-  equal(broker.counters.mixedPolls, 115);
-  await pollFor({ receive, clock } as Fixture, 11, asks('c2', 'b'));
+  equal(broker.counters.mixedPolls, 351);
+  await pollFor({ receive, clock } as Fixture, 1, asks('c2', 'b'));
   deepEqual(broker.mixedSubscriptions(), []);
 });
 

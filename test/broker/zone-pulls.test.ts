@@ -13,7 +13,7 @@ const FOLLOWER = NodeId('n3');
 const NEAR = { zone: 'near', waitMs: 2_000 };
 
 /** The consumer has read the only message at the leader. */
-async function inZones(ofFollower: Partial<Member> = {}) {
+async function inZones(ofFollower: Partial<Member> = {}, tags: readonly string[] = []) {
   const scene = await openFollowerScene();
   const { leader, replica } = scene;
   const ids = [leader.replica.nodeId, LEADER, FOLLOWER];
@@ -25,7 +25,7 @@ async function inZones(ofFollower: Partial<Member> = {}) {
   );
   for (const each of [leader.replica, replica]) each.membership = { ...founded, members };
   await sendNumbered(leader, 1);
-  await leader.serve(pullAt(0), 'pulled');
+  for (const from of [0, 0]) await leader.serve(pullAt(from, { filter: { tags } }), 'pulled');
   scene.catchUp();
   scene.asked.length = 0;
   const placeFor = async (zone: string) =>
@@ -73,7 +73,7 @@ test('at the end of the queue the follower waits for the next message, and serve
 });
 
 test('the follower does not skip a message that has come during the wait, since the filter may have changed', async () => {
-  const { call, catchUp, clock, leader } = await inZones();
+  const { call, catchUp, clock, leader } = await inZones({}, ['other']);
   await sendNumbered(leader, 1, 'b');
   clock.setTimer(FOLLOWER_READS.zoneWaitMsMax / 2, catchUp);
   const pull = pullAt(1, { ...NEAR, filter: { tags: ['other'] } });

@@ -37,6 +37,15 @@ export function commitsAlways(): Plant {
   });
 }
 
+/** The leader is not told the filters of classic members. */
+export function forgetsMemberFilters(): Plant {
+  return inRequests((serve) => (request, context) => {
+    if (request.kind !== 'membersReport') return serve(request, context);
+    const groups = request.groups.map(({ clientIds, group }) => ({ clientIds, group }));
+    return serve({ ...request, groups }, context);
+  });
+}
+
 /** A pause is answered, and not recorded. */
 export function forgetsPauses(): Plant {
   return inRequests((serve) => (request, context) => {

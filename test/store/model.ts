@@ -168,6 +168,7 @@ export class Model {
       case 'readerPut':
       case 'broadcastRewind':
       case 'staleFilePut':
+      case 'filtersPut':
       case 'epochEnter':
       case 'groupUse':
         // test/broker/true-lag.test.ts looks at what follows from it.
@@ -448,6 +449,7 @@ export class Model {
         progress.nextOffset = Math.max(progress.nextOffset, queueOffset + 1);
       }
       progress.nextOffset = Math.max(progress.nextOffset, Math.min(queue.nextOffset, end));
+      leaveIn(progress, queue, before, command.atMs);
       for (const next of queue.waiting) {
         progress.waiting = progress.waiting.filter(({ orderKey }) => orderKey !== next.orderKey);
         const min = topic.minOf(queue.queueId);
@@ -528,4 +530,32 @@ export class Model {
     }
     return 'ok';
   }
+}
+
+/** Messages for a member with another filter are in flight without a consumer, until one takes them or nobody wants them. */
+function leaveIn(
+  progress: ReturnType<typeof progressOf>,
+  { left = [], unwanted = [] }: DeliverCommand['queues'][number],
+  firstNew: number,
+  atMs: number,
+): void {
+  const nobody = { deliveryId: 'left', attempt: 0, clientId: '', attemptId: '', relay: '' };
+  const due = { invisibleUntilMs: atMs, firstDeliveredAtMs: atMs };
+  for (const { queueOffset } of left) {
+    const isHeld = progress.inFlight.some((each) => each.queueOffset === queueOffset);
+    if (isHeld || queueOffset < firstNew || queueOffset >= progress.nextOffset) continue;
+    progress.inFlight.push({
+      queueOffset,
+      ...nobody,
+      ...due,
+      autoRenew: false,
+      isSuspended: false,
+    });
+  }
+  progress.inFlight = progress.inFlight
+    .filter(
+      ({ deliveryId, queueOffset }) =>
+        deliveryId !== 'left' || !unwanted.some((each) => each.queueOffset === queueOffset),
+    )
+    .sort((a, b) => a.queueOffset - b.queueOffset);
 }

@@ -95,6 +95,18 @@ export const PLACEMENT_COMMANDS: readonly fc.Arbitrary<Command>[] = [
   ),
   fc.record(
     {
+      kind: fc.constant('filtersPut' as const),
+      group: aName,
+      topic: aName,
+      filters: fc.array(
+        fc.record({ isSql: fc.boolean(), expression: aName, clientId: aName }, PLAIN),
+        { maxLength: 2 },
+      ),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
       kind: fc.constant('staleFilePut' as const),
       group: aName,
       topic: aName,

@@ -16,8 +16,10 @@ import type { SurvivorPort } from './admin/fail-over/survivor.ts';
 import { InitialSettings } from './admin/settings/initial-settings.ts';
 import type { IntegrityReport } from './admin/view/node-report.ts';
 import { ClientTable } from './core/consume/clients.ts';
+import { LiveFilters } from './core/consume/live-filters.ts';
 import { Subscribers } from './core/consume/subscribers.ts';
 import { type SubscriptionEvent, Subscriptions } from './core/consume/subscriptions.ts';
+import { Takeovers } from './core/consume/takeovers.ts';
 import type { GroupContext, LeaderTask, WaitingConsumers } from './core/context.ts';
 import { DiskSpaceGate } from './core/leader/disk-space-gate.ts';
 import { GroupNodes } from './core/leader/group-nodes.ts';
@@ -132,7 +134,6 @@ export function openContext(
     ...creating,
   });
   const fence = new QueueFence({ state, proposer, ...own });
-  const onEvent = options.onSubscriptionEvent ?? (() => undefined);
   return {
     replica,
     groupId: replica.status().groupId,
@@ -150,9 +151,8 @@ export function openContext(
     standbys: new StandbyLag({ replica, clock, time, proposer }),
     locks,
     positions: new PositionLanes(),
-    clients: new ClientTable(clock),
     subscribers: new Subscribers({ state, clock, time, proposer, metadata, locks }),
-    subscriptions: new Subscriptions({ clock, counters, onEvent }),
+    ...openMembers(options, { counters, time, proposer, locks, brokerGroups }),
     nodes: new GroupNodes(replica, options.transport ?? null),
     askFront: options.askFront,
     awaitsRejoin: own.awaitsRejoin,
@@ -165,6 +165,19 @@ export function openContext(
     ...limits,
     ...waiting,
   };
+}
+
+/** What the leader knows of the consumers and their filters. */
+function openMembers(
+  { clock, replica, onSubscriptionEvent: onEvent = () => undefined }: BrokerOptions,
+  shared: Pick<GroupContext, 'counters' | 'time' | 'proposer' | 'locks' | 'brokerGroups'>,
+) {
+  const clients = new ClientTable(clock);
+  const sources = { ...shared, clients, clock, state: replica.state };
+  const filters = new LiveFilters(sources);
+  const takeovers = new Takeovers({ ...sources, filters, groupId: replica.status().groupId });
+  const subscriptions = new Subscriptions({ ...sources, filters, takeovers, onEvent });
+  return { clients, filters, takeovers, subscriptions };
 }
 
 export function boundsOf({ retentionBounds }: BrokerOptions): RetentionBounds {
@@ -201,6 +214,7 @@ export function ownTasks(
   return [
     new InitialSettings(context),
     context.standbys,
+    context.takeovers,
     new TermRecorder(context),
     new DayReconciler(context),
     renewer,

@@ -269,7 +269,7 @@ export class Broker {
     return this.#receive.pollCount + this.#pulling.waitingCount;
   }
 
-  /** Consumer groups whose members have different filters and so skip messages. Known only to the leader. */
+  /** Consumer groups whose members have different filters. Known only to the leader. */
   mixedSubscriptions(): readonly MixedSubscription[] {
     return this.#context.subscriptions.mixed();
   }
@@ -330,6 +330,7 @@ export class Broker {
     this.#context.clients.reset();
     this.#context.uses.reset();
     this.#context.subscriptions.reset();
+    this.#context.filters.reset();
     this.#pulling.reset();
     if (leadership === null) this.#stopLeading();
     else this.time.whenKnown(() => this.#startLeading(leadership));

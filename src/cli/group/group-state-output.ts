@@ -9,6 +9,7 @@ import type { Located } from '../../client/every-group.ts';
 import type { GroupDescription } from '../../protocol/broker-api.ts';
 import type { GroupActivity, QueueHead } from '../../protocol/requests/activity.ts';
 import { jsonLine } from '../output/json.ts';
+import { lagText } from '../output/lag-text.ts';
 import {
   ageText,
   cell,
@@ -55,10 +56,10 @@ export function lagListText(
   paint: Paint,
 ): string {
   const rows = consumerGroups.map(
-    ({ description, activity: { inFlightCount, lag, lagMs, memberCount } }) => [
+    ({ description, activity: { inFlightCount, isFiltered, lag, lagMs, memberCount } }) => [
       nameCell(description),
       cell(memberCount, memberCount === 0 && lag > 0 ? 'bad' : 'plain'),
-      cell(lag),
+      cell(lagText(lag, isFiltered)),
       cell(lag === 0 ? '-' : ageText(lagMs)),
       cell(inFlightCount),
       cell(letterCount(description)),
@@ -95,10 +96,10 @@ export function groupStateText(
     );
   const { heads, members } = details;
   const [oldest] = heads;
-  const suspectCount = sum(consumerGroup, 'suspectCount');
+  const [lag, suspectCount] = [sum(consumerGroup, 'lag'), sum(consumerGroup, 'suspectCount')];
   const sections = [
     [
-      `consumer group ${paint(consumerGroup.group, 'bold')}, ${plural(sum(consumerGroup, 'lag'), 'message')} to consume`,
+      `consumer group ${paint(consumerGroup.group, 'bold')}, ${consumerGroup.isFiltered && lag > 0 ? 'up to ' : ''}${plural(lag, 'message')} to consume`,
       ...(oldest === undefined ? [] : field('oldest', headText(oldest))),
       ...field('members', `${connectedCount(members) || 'none'} connected`),
       ...(suspectCount === 0 ? [] : field('suspects', suspectsText(suspectCount))),
@@ -123,7 +124,7 @@ export function groupStateText(
           ],
     ),
     ...subscriptionConflicts(members).map(({ topic, filters }) => [
-      paint(`warning: subscriptions to ${printable(topic)} differ, so messages are missed`, 'bad'),
+      paint(`warning: subscriptions to ${printable(topic)} differ, so messages wait`, 'bad'),
       ...filters.flatMap(({ filter, clientIds }) => [
         ...field('filter', filter ?? '(not subscribed)'),
         ...field('  used by', clientIds.join(', ')),
@@ -155,7 +156,13 @@ function queueTable(
   const headOf = headFinder(details);
   const rows = consumerGroup.queues.map((queue) => {
     const head = headOf(queue);
-    const facts = [queue.topic, queue.queueId, queue.nextOffset, queue.inFlightCount, queue.lag];
+    const facts = [
+      queue.topic,
+      queue.queueId,
+      queue.nextOffset,
+      queue.inFlightCount,
+      lagText(queue.lag, consumerGroup.isFiltered),
+    ];
     return [
       ...groupCell(queue),
       ...facts.map((fact) => cell(fact)),

@@ -231,7 +231,7 @@ test('group describe names the members whose subscriptions differ, and escapes t
   match(text, /^member a\\x1b\[2J\n {2}client +JAVA 5.3.3 at 10.0.0.7:4000, grpc$/m);
   equal(
     text.slice(text.indexOf('warning')),
-    `warning: subscriptions to orders differ, so messages are missed
+    `warning: subscriptions to orders differ, so messages wait
   filter        paid
     used by     a\\x1b[2J
   filter        *

@@ -1,7 +1,9 @@
 /** One screen of `mq-raft top`. */
+
 import { sizeText } from '../../base/size-text.ts';
 import { lagOf, leaderOf, shownState } from '../../client/node-state.ts';
 import { jsonLine } from '../output/json.ts';
+import { lagText } from '../output/lag-text.ts';
 import {
   ageText,
   type Cell,
@@ -71,7 +73,10 @@ function totalsText({ groups: consumerGroups, hasRates, problems, topics }: Fram
     topics.reduce((sum, topic) => sum + topic[field], 0);
   const lag = consumerGroups.reduce((sum, consumerGroup) => sum + consumerGroup.lag, 0);
   const bytes = sizeText(Math.round(total('bytesInPerSecond')));
-  return `in ${rateText(total('inPerSecond'))}/s (${bytes}/s)  out ${rateText(total('outPerSecond'))}/s  lag ${lag}`;
+  return `in ${rateText(total('inPerSecond'))}/s (${bytes}/s)  out ${rateText(total('outPerSecond'))}/s  lag ${lagText(
+    lag,
+    consumerGroups.some(({ isFiltered }) => isFiltered),
+  )}`;
 }
 
 function sectionsOf(frame: Frame): readonly Section[] {
@@ -102,7 +107,7 @@ function sectionsOf(frame: Frame): readonly Section[] {
     ),
     rate(consumerGroup.outPerSecond),
     cell(consumerGroup.inFlightCount),
-    cell(consumerGroup.lag),
+    cell(lagText(consumerGroup.lag, consumerGroup.isFiltered)),
     cell(consumerGroup.lag === 0 ? '-' : ageText(consumerGroup.lagMs)),
   ]);
   return [

@@ -171,8 +171,9 @@ async function watch(
 
 const HELP = `
 behind: log entries that the node lacks. lag: messages that are not yet
-consumed. oldest: age of the oldest of them. Into a pipe, or with -o json, one
-frame is printed each interval. --once exits with 8 when there is no leader.
+consumed; <= marks an upper bound, for a group with a filter. oldest: age of
+the oldest of them. Into a pipe, or with -o json, one frame is printed each
+interval. --once exits with 8 when there is no leader.
 
 Examples:
   mq-raft top

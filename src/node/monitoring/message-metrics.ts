@@ -57,7 +57,7 @@ export function writeMessages(
   );
   text.counter(
     'mqraft_mixed_subscription_polls_total',
-    'Polls of consumer groups whose members have different filters for a topic, and skip messages.',
+    'Polls of consumer groups whose members have different filters for a topic.',
     counters.mixedPolls,
   );
   text.counter('mqraft_expired_messages_total', 'Messages expired by retention.', counters.expired);

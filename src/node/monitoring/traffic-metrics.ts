@@ -138,12 +138,12 @@ function writeLags(
   const ageMs = ({ lag, oldestMs }: TopicLag) => (lag === 0 ? 0 : Math.max(0, nowMs - oldestMs));
   text.gauge(
     'rocketmq_consumer_lag_messages',
-    'Messages that the consumer group has not consumed.',
+    'Messages that the consumer group has not consumed. An upper bound if it has a filter.',
     samplesOf(({ lag }) => lag),
   );
   text.gauge(
     'rocketmq_consumer_lag_latency',
-    'Age of the oldest unconsumed message, in milliseconds.',
+    'Age of the oldest unconsumed message, in milliseconds. An upper bound if the group has a filter.',
     samplesOf(ageMs),
   );
   text.gauge(
@@ -153,7 +153,7 @@ function writeLags(
   );
   text.gauge(
     'rocketmq_consumer_ready_messages',
-    'Messages that are ready for delivery.',
+    'Messages that are ready for delivery. An upper bound if the group has a filter.',
     samplesOf(({ inFlightCount, lag }) => Math.max(0, lag - inFlightCount)),
   );
 }

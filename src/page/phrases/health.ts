@@ -71,7 +71,8 @@ export const healthZh: Readonly<Record<keyof typeof HEALTH, string>> = {
   setInstanceName:
     '请为每个客户端设置唯一的 instanceName。`mq-raft group describe` 会列出它们的地址',
   needsSameFilters: '同一组的所有成员对同一主题使用相同的过滤条件',
-  separateFilters: '请为每种过滤条件使用单独的消费者组：这些成员会漏掉消息',
+  separateFilters:
+    '请完成发布，或为每种过滤条件使用单独的消费者组：消息不会漏掉，但这些成员会互相等待',
   mixedFilters: '组 {group}，主题 {topic}：<one>，<other>',
   messagesOpen: '任何能访问 {addresses} 的人都可以收发消息（用 access-mode: enforce 关闭）',
   administrationLimited: '<messaging>；管理操作仅限 {networks}',

@@ -7,7 +7,7 @@ export const groupsEn = {
   groups: {
     title: 'Consumer groups',
     group: 'Consumer group',
-    lag: 'Lag',
+    lag: 'Lag (at most)',
     oldest: 'Oldest message',
     inFlight: 'In flight',
     suspects: 'Suspects',
@@ -74,7 +74,7 @@ export const groupsZh: typeof groupsEn = {
   groups: {
     title: '消费者组',
     group: '组',
-    lag: '堆积',
+    lag: '堆积（上限）',
     oldest: '最早等待',
     inFlight: '处理中',
     suspects: '可疑消息',

@@ -89,7 +89,7 @@ export const safetyEn = {
     figures: {
       messages: 'Messages stored',
       rate: 'Messages per second',
-      lag: 'Consumer lag',
+      lag: 'Consumer lag (at most)',
       letters: 'Dead letters not replayed',
       delayed: 'Delayed',
       open: 'Undecided transactions',
@@ -201,7 +201,7 @@ export const safetyZh: typeof safetyEn = {
     figures: {
       messages: '已存储消息',
       rate: '每秒消息数',
-      lag: '消息堆积',
+      lag: '消息堆积（上限）',
       letters: '未重放的死信',
       delayed: '定时消息',
       open: '未裁决的事务',

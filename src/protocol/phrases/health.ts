@@ -73,7 +73,8 @@ export const HEALTH = {
   setInstanceName:
     'give each client a unique instanceName. `mq-raft group describe` shows their addresses',
   needsSameFilters: 'all members of a consumer group have the same filter for a topic',
-  separateFilters: 'give each filter a consumer group of its own: these members skip messages',
+  separateFilters:
+    'finish the deployment, or give each filter a consumer group of its own: no message is skipped, but these members wait for each other',
   mixedFilters: 'consumer group {group}, topic {topic}: <one>, <other>',
   messagesOpen:
     'messages are open to anyone who reaches {addresses} (close with access-mode: enforce)',

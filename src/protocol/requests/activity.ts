@@ -99,6 +99,8 @@ const groupActivity = {
   inFlightCount: field(5, u64),
   deliveredCount: field(6, u64),
   isPaused: field(7, optional(flag)),
+  /** The group has a filter, so `lag` and `lagMs` are upper bounds. */
+  isFiltered: field(8, optional(flag)),
 };
 
 const topicActivity = {

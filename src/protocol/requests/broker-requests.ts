@@ -46,6 +46,7 @@ import type { AnswerOf, RequestForm, RequestOf } from './define-request.ts';
 import { discardPlan } from './discards.ts';
 import { exportSave, exportSurvey, queueRead } from './exports.ts';
 import { FAIL_OVER_REQUESTS } from './fail-over.ts';
+import { filtersTell } from './filters.ts';
 import { findByKey, findByPlace, groupsOfTopic, homeHost, queueProgress } from './find.ts';
 import { pullPermit, readPosition } from './follower-reads.ts';
 import { importMessages, importOffsets, importProgress } from './imports.ts';
@@ -164,6 +165,7 @@ const REQUESTS = [
   orderConcede,
   outboundPass,
   retryReaders,
+  filtersTell,
   copySource,
   groupProducers,
   groupTransactionCheck,

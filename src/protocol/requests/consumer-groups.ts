@@ -69,6 +69,8 @@ export const group = {
   isPartlyPaused: field(11, optional(flag)),
   /** The group's lite consumers share all lite topics, without subscribing to any. */
   isWildcard: field(15, optional(flag)),
+  /** With `queues`: the group has a filter, so their lags are upper bounds. */
+  isFiltered: field(21, optional(flag)),
 };
 
 export const groupPut = defineRequest('groupPut', 19, {
@@ -180,6 +182,7 @@ function mergeGroups(a: GroupDescription, b: GroupDescription): GroupDescription
     ...a,
     queues: mergeGroupRows([...a.queues, ...b.queues]),
     deadLetters: letters.length === 0 ? null : deadLetters,
+    ...(b.isFiltered && { isFiltered: true }),
     ...(b.isPaused && { isPaused: true }),
     ...((b.isPartlyPaused || a.isPaused !== b.isPaused) && { isPartlyPaused: true }),
   };

@@ -13,11 +13,13 @@ import {
   u32,
   u32List,
   u64,
+  type ValueOf,
 } from '../wire/record-fields.ts';
 import { body, listOf, optional, orNull, word } from './call-fields.ts';
 import { messageFilter } from './consume.ts';
 import { contents } from './contents.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { heldFilter } from './filters.ts';
 import { groupNumber } from './find.ts';
 import { followerOption, nextPullAt, unconfirmedMark } from './follower-reads.ts';
 
@@ -83,6 +85,8 @@ export const pull = defineRequest('pull', 60, {
     hasShownFile: field(26, optional(flag)),
     /** With `topicNumber`: the `epoch` of the same answer. */
     answeredEpoch: field(27, optional(u32)),
+    /** The node lacks this member's heartbeat, and has taken the filter from another member's. */
+    isFilterAssumed: field(28, optional(flag)),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),
@@ -228,6 +232,19 @@ export const queueLock = defineRequest('queueLock', 66, {
 
 const groupMembers = { group: field(1, text), clientIds: field(2, listOf(text)) };
 
+const reportedMembers = {
+  ...groupMembers,
+  filters: field(3, optional(list({ ...heldFilter, topic: field(2, text) }))),
+};
+
+const listedMembers = {
+  ...groupMembers,
+  /** Members that are not in `clientIds`, because members with another filter have taken over their queues. */
+  idleIds: field(4, optional(listOf(text))),
+  /** The members have different filters, so the list may change at any moment. */
+  isMixed: field(5, optional(flag)),
+};
+
 /**
  * Reports the members that are connected to a node. The answer lists the members of the same consumer groups at all
  * nodes. It lists none until every node has reported, because a partial list would assign queues twice.
@@ -237,11 +254,11 @@ export const membersReport = defineRequest('membersReport', 64, {
   since: 2,
   fields: {
     bootId: field(1, text),
-    groups: field(2, list(groupMembers)),
+    groups: field(2, list(reportedMembers)),
     /** Consumer groups that a member has left on purpose since the last report. A closed connection proves no such thing. */
     leftGroups: field(3, optional(listOf(text))),
   },
-  answer: answer('members', 64, { groups: field(1, list(groupMembers)) }),
+  answer: answer('members', 64, { groups: field(1, list(listedMembers)) }),
   routeBy: 'askedGroup',
 });
 
@@ -330,5 +347,6 @@ export type QueueLockRequest = RequestOf<typeof queueLock>;
 export type PullRequest = RequestOf<typeof pull>;
 export type PullOutcome = (typeof PULL_OUTCOMES)[number];
 export type GroupMembers = RequestOf<typeof membersReport>['groups'][number];
+export type ListedMembers = ValueOf<typeof listedMembers>;
 export type OffsetPutRequest = RequestOf<typeof offsetPut>;
 export type OffsetGetRequest = RequestOf<typeof offsetGet>;

@@ -146,9 +146,12 @@ export class CommandEvents {
       this.#move(copy, group, true, client);
       return { event: attempt === 1 ? 'delivered' : 'retried', group, client, attempt, untilMs };
     }
+    const isCopy = ({ queueOffset }: { queueOffset: number }) => queueOffset === copy.queueOffset;
+    if (queue.unwanted?.some(isCopy)) return { event: 'filtered', group, client };
     if (queue.nextOffset <= copy.queueOffset) return null;
     const isPassedNow = queue.nextOffset - queue.passedCount <= copy.queueOffset;
     if (!this.#move(copy, group, true) && !isPassedNow) return null;
+    if (queue.left?.some(isCopy)) return null;
     const waiting = queue.waiting.filter(
       (each) => each.messageCount > 0 && each.firstOffset <= copy.queueOffset,
     );
@@ -207,5 +210,5 @@ type NotAboutQueued = Listed<`
   topicMaxRetentionPut topicMoveEnd topicMovePut topicPut topicRetentionPut topicTypesPut userDelete userPut
   userSecretPut userSecretReseal userSecretRotate
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut
-  messagesCarry queueThin
+  messagesCarry queueThin filtersPut
 `>;

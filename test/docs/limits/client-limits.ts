@@ -37,6 +37,7 @@ const {
   NAME_LIMITS: NAME,
   PULL_LIMITS: PULL,
   READERS,
+  MEMBER_FILTERS,
   SUBSCRIPTIONS,
 } = common;
 const { REMOTING_LIMITS: CLASSIC } = classic;
@@ -270,7 +271,22 @@ export const CLIENT_SECTIONS: readonly Section[] = [
       [
         'Filters that the leader compares',
         `${count(SUBSCRIPTIONS.filtersMax)} for each of ${count(SUBSCRIPTIONS.watchesMax)} pairs of group and topic`,
-        'differing filters may go unreported',
+        'the least recently used ones are forgotten',
+      ],
+      [
+        'Absence of the only member with a filter, beside others or after an election',
+        time(MEMBER_FILTERS.presumedMs),
+        'the filters of the present members decide',
+      ],
+      [
+        'Messages of a queue that polls leave for other members',
+        count(MEMBER_FILTERS.leftMax),
+        'the queue waits for those members',
+      ],
+      [
+        'Takeover of all queues after the last message for those members',
+        time(MEMBER_FILTERS.keptMs),
+        'all members divide the queues again',
       ],
     ],
   },

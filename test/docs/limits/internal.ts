@@ -13,7 +13,9 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     EXPANDING.answerMsMax FOUND.ownerMs FOUND.roundsMax FOUND.sameQuestionsMax GATEWAY_LIMITS.callMsMax LITE_LIMITS.clientsKnownMax
     LITE_LIMITS.lookedAtPerSweepMax LITE_LIMITS.movesPerEntryMax LITE_LIMITS.numbersLeftMin
     METADATA_LIMITS.sizeSamplesMax METADATA_LIMITS.sliceMsMax PULL_LIMITS.rememberedMax
-    PULL_LIMITS.newGroupsPerReportMax PULL_LIMITS.recheckMs PULL_LIMITS.rewindsAtOnce PULL_LIMITS.reportSilenceMsMax SUBSCRIPTIONS.pollGapMsMax SUBSCRIPTIONS.silenceMsMax TRAFFIC.flowsMax
+    PULL_LIMITS.newGroupsPerReportMax PULL_LIMITS.recheckMs PULL_LIMITS.rewindsAtOnce PULL_LIMITS.reportSilenceMsMax SUBSCRIPTIONS.pollGapMsMax TRAFFIC.flowsMax
+    MEMBER_FILTERS.callMs MEMBER_FILTERS.givingWayMs MEMBER_FILTERS.perCallMax MEMBER_FILTERS.pollersMax
+    MEMBER_FILTERS.recordedLengthMax MEMBER_FILTERS.takeoverMsMax MEMBER_FILTERS.tellPeriodMs
     USER_LIMITS.usersPerResealMax`,
   'broker/group/messaging/once/limits.ts': 'ONCE',
   'namesrv/limits.ts': 'DISMISS_MS_MAX PROBE_SILENCE_MS_MAX PUNCTUAL_SILENCE_MS_MAX',

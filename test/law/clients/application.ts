@@ -16,6 +16,8 @@ export interface Member {
   readonly kind: { readonly name: string };
   readonly reader: Reader;
   readonly filter: Filter;
+  /** Its filter is narrower than that of its group. A classic client then drops the other messages by itself. */
+  readonly isNarrow?: true;
   /** The policy of its group. */
   readonly maxAttempts: number;
   /** What it keeps in a file, by queue. */

@@ -70,6 +70,7 @@ export class ClassicListener {
     return records.flatMap((record) => {
       const { bornTimestampMs: bornMs, queueId, queueOffset } = record;
       const message = receivedMessage(record);
+      if (this.member.isNarrow && !this.member.filter.accepts(message.contents)) return [];
       const stamp = { topic: message.topic, token: message.contents.token, bornMs };
       const brokerGroup = groupOfStoreHost(record.storeHost);
       const place = isRetry(record) ? null : { brokerGroup, queueId, queueOffset };

@@ -24,6 +24,21 @@ const FILTERS: readonly Filter[] = [
   { type: 'SQL92', expression: 'amount < 70', accepts: ({ amount }) => amount < 70 },
 ];
 
+/**
+ * A member that has got a message is joined by one with a narrower filter, as in a rolling deployment. That one stops when
+ * the first stops or is suspended, so a member that wants the other messages is always there.
+ */
+export const NARROW_MEMBERS = 'narrow members';
+
+function narrowed({ accepts, expression, type }: Filter): Filter {
+  if (type === 'TAG') return { type, expression: 'a', accepts: ({ tag }) => tag === 'a' };
+  return {
+    type,
+    expression: `${expression} AND TAGS = 'a'`,
+    accepts: (contents) => accepts(contents) && contents.tag === 'a',
+  };
+}
+
 /** A member, whether it runs or not. */
 export interface Seat extends Pick<Member, 'reader' | 'localOffsets'> {
   readonly kind: ConsumerKind;
@@ -44,6 +59,7 @@ export class ConsumerGroup {
   kills: ((delivery: Delivery, program: Program) => boolean) | null = null;
   readonly #world: World;
   readonly #filter: Filter;
+  readonly #narrow = new Map<Seat, Program>();
 
   /** @param topics it reads all of these, without a filter. Left out: chance decides */
   constructor(
@@ -111,11 +127,33 @@ export class ConsumerGroup {
     );
     const { maxAttempts } = this;
     const meet = (delivery: Delivery) => {
-      if (!program.isAlive || this.kills?.(delivery, program) !== true) return;
+      if (!program.isAlive) return;
+      if (this.kills?.(delivery, program) !== true) return this.#startNarrow(seat);
       this.stop(seat);
       this.#restart(seat);
     };
     seat.kind.start({ ...seat, program, filter: this.#filter, maxAttempts, meet });
+  }
+
+  #startNarrow(seat: Seat): void {
+    const { has, ledger, saw } = this.#world;
+    if (seat.program?.isSuspended !== false) return;
+    if (!has(NARROW_MEMBERS) || seat.kind.alone !== undefined || this.#narrow.has(seat)) return;
+    const program = new Program(this.#world, seat.host.replace('10.1.', '10.0.'));
+    this.#narrow.set(seat, program);
+    seat.program.onSuspend = () => this.#stopNarrow(seat);
+    ledger.tell(
+      null,
+      `${this.name} starts ${program.host} (${seat.kind.name}) with a narrow filter`,
+    );
+    saw(NARROW_MEMBERS);
+    const own = { program, filter: narrowed(this.#filter), isNarrow: true } as const;
+    seat.kind.start({ ...seat, ...own, maxAttempts: this.maxAttempts, meet: () => {} });
+  }
+
+  #stopNarrow(seat: Seat): void {
+    this.#narrow.get(seat)?.kill();
+    this.#narrow.delete(seat);
   }
 
   #restart(seat: Seat): void {
@@ -126,6 +164,7 @@ export class ConsumerGroup {
 
   stop(seat: Seat): void {
     if (seat.program !== null) this.#world.ledger.tell(null, `${this.name} loses ${seat.host}`);
+    this.#stopNarrow(seat);
     seat.program?.kill();
     seat.program = null;
   }

@@ -27,6 +27,7 @@ export class Program {
   mishap: 'cut' | 'freeze' | null = null;
   /** Called when a pull has found messages, before the client looks at them. */
   beforeMessages: (() => void) | null = null;
+  onSuspend: (() => void) | null = null;
   /** Called when a broker writes an answer to it. */
   onAnswer: (() => void) | null = null;
   /** Its application goes back by so many messages in each queue. null: it cannot. */
@@ -130,6 +131,7 @@ export class Program {
 
   /** As a machine that sleeps: it loses its connections, and keeps its memory. */
   suspend(): void {
+    this.onSuspend?.();
     this.#overdue = [];
     this.#suspension = { host: this.host, fromMs: this.nowMs, untilMs: Infinity };
     this.world.ledger.faults.push(this.#suspension);

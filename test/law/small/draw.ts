@@ -5,6 +5,7 @@ import { CONFIRMED_PLANS } from '../account/plans.ts';
 import { POISON } from '../clients/application.ts';
 import { DROPPED_MOVES, FILED_MOVES, RELAY_NAMES } from '../clients/classic-pulling.ts';
 import { GO_CONSUMERS } from '../clients/classic-wire.ts';
+import { NARROW_MEMBERS } from '../clients/consumer-group.ts';
 import { EACH_ENTRY } from '../clients/grpc-consuming.ts';
 import { ACCESS, GUESTS, MISSED_REVOCATION } from '../features/access.ts';
 import { CLUSTER_NAMES, NAMES } from '../features/all.ts';
@@ -88,7 +89,7 @@ export function smallScriptOf(seed: number): SmallScript {
     ...(hasSeveral ? [SEVERAL_GROUPS] : []),
     ...(hasSeveral && random.chance(plot.fixedShare, 4) ? [FIXED_TOPICS] : []),
     ...(hasSeveral && disaster === SITE_LOST && random.chance(1, 6) ? [RETIRED_AFTER] : []),
-    ...[FILED_MOVES, DROPPED_MOVES, GO_CONSUMERS].filter((name) =>
+    ...[FILED_MOVES, DROPPED_MOVES, GO_CONSUMERS, NARROW_MEMBERS].filter((name) =>
       new Prng(seed, name).chance(1, 3),
     ),
   ];

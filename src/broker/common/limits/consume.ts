@@ -122,14 +122,36 @@ export const SUBSCRIPTIONS = {
   watchesMax: 10_000,
   /** Distinct filters per pair. */
   filtersMax: 32,
-  /** A member that polls less often is left out of the comparison of filters. */
-  silenceMsMax: 10 * 60 * 1_000,
   /** Longer than a long poll and the work after it. A gap between polls counts as at most this. */
   pollGapMsMax: 2 * 60 * 1_000,
   /** A member may be absent for this long, such as for a deployment and its rollback, and still get its messages. */
   absenceMsMax: 60 * 60 * 1_000,
   /** Minimum time between log lines about one consumer group and topic. */
   tellPeriodMs: 60 * 60 * 1_000,
+} as const;
+
+/** Members of one consumer group with different filters (ADR-37). */
+export const MEMBER_FILTERS = {
+  /** A filter counts this long for a new leader, after a lost connection, or after word from another broker group. Classic heartbeats come every 30 s. */
+  presumedMs: 45_000,
+  /** The most recent members that are remembered for each filter with which they poll. */
+  pollersMax: 256,
+  /** A consumer group with a longer filter is recorded as taking every message. */
+  recordedLengthMax: 16_384,
+  /** Due messages of a queue, beyond which polls stop at a message for another member instead of passing it. */
+  leftMax: 1_024,
+  /** How often leaders tell each other of differing filters, and a stopped request looks whether the other member has gone. */
+  tellPeriodMs: 1_000,
+  /** Timeout for telling one broker group. */
+  callMs: 1_000,
+  /** Pairs of consumer group and topic in one such call. */
+  perCallMax: 64,
+  /** A takeover whose message is unfinished after this long gives way to others. An orderly member may need 20 s for a lock. */
+  takeoverMsMax: 60_000,
+  /** Members keep the queues this long after their message is finished, since the next one would cost another rebalance. */
+  keptMs: 5 * 60_000,
+  /** Members that poll get the queues this long after the last pull, so that its member has saved its offsets. */
+  givingWayMs: 7_000,
 } as const;
 
 /** Limits for requests about dead letters. */

@@ -73,6 +73,8 @@ export const REMOTING_LIMITS = {
   /** Queues per connection for which the last save is remembered. */
   commitsRememberedMax: 10_000,
   reportPeriodMs: 5_000,
+  /** The same while members have different filters, and so may have to take over each other's queues. */
+  mixedReportPeriodMs: 1_000,
   /** A member report is followed by a pause of 1 ms per this many clients or memberships. */
   clientsPerPauseMs: 100,
   membershipsPerPauseMs: 300,

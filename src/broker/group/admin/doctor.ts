@@ -243,7 +243,7 @@ function historyChecks(paused: readonly Pause[], healths: readonly NodeHealth[])
   return checks;
 }
 
-/** Members of one consumer group with different filters skip each other's messages. */
+/** Members of one consumer group with different filters wait for each other. */
 function subscriptionCheck(mixed: readonly MixedSubscription[]): Check {
   return checkOf('sameSubscriptions', mixed.length === 0 ? 'ok' : 'warning', {
     observed: mixed.length === 0 ? worded('noMixedFilters') : firstOf(mixed, messageAbout),

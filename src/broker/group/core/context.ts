@@ -10,8 +10,10 @@ import type { BrokerCounters } from '../../common/counters.ts';
 import type { AskFront } from '../../common/front-requests.ts';
 import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import type { ClientTable } from './consume/clients.ts';
+import type { LiveFilters } from './consume/live-filters.ts';
 import type { Subscribers } from './consume/subscribers.ts';
 import type { Subscriptions } from './consume/subscriptions.ts';
+import type { Takeovers } from './consume/takeovers.ts';
 import type { DiskSpaceGate } from './leader/disk-space-gate.ts';
 import type { GroupNodes } from './leader/group-nodes.ts';
 import type { LeaderTime } from './leader/leader-time.ts';
@@ -52,6 +54,8 @@ export interface GroupContext extends LimitsInForce, WaitingConsumers {
   readonly clients: ClientTable;
   readonly subscribers: Subscribers;
   readonly subscriptions: Subscriptions;
+  readonly filters: LiveFilters;
+  readonly takeovers: Takeovers;
   readonly nodes: GroupNodes;
   readonly askFront: AskFront;
   /** The group was restored into its cluster, and must not act on its spans or its catalogue yet (rejoin/rejoin.ts). */

@@ -13,7 +13,7 @@ export function logSubscriptionEvent(logger: Logger, event: SubscriptionEvent): 
       const [one, other] = event.subscribers;
       logger.warn(
         { event: 'consumer.subscriptions_differ', group, topic, subscribers: event.subscribers },
-        `Clients ${one.clientId} and ${other.clientId} of one consumer group have different filters: each skips messages of the other`,
+        `Clients ${one.clientId} and ${other.clientId} of one consumer group have different filters: each leaves messages for the other, which is slower`,
       );
       return;
     }

@@ -87,6 +87,7 @@ const ROUTINE: ReadonlySet<Command['kind']> = new Set([
   'liteReaderPut',
   'broadcastRewind',
   'staleFilePut',
+  'filtersPut',
   'epochEnter',
   'topicLeave',
   'liteBegin',

@@ -163,5 +163,5 @@ type WithoutHold = Listed<`
   topicLeave topicMaxRetentionPut topicMoveEnd topicMovePut topicPurge topicPut topicRetentionPut
   topicTypesPut userDelete userPut userSecretPut userSecretReseal userSecretRotate
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut
-  messagesCarry queueThin
+  messagesCarry queueThin filtersPut
 `>;

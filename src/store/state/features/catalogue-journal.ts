@@ -138,5 +138,5 @@ type OutsideCatalogue = Listed<`
   queueSeal readerPut redeliver resendAdvance retirementPut sentBack spanRelease spanReset standbyMarksPut
   subscriptionPut termRunsPut topicLeave topicMoveEnd topicMovePut topicPurge
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut staleFilePut
-  messagesCarry queueThin
+  messagesCarry queueThin filtersPut
 `>;

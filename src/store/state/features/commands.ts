@@ -26,6 +26,7 @@ import { overridesPut } from './catalogue/overrides.ts';
 import { checkpoint, checkpointClaim } from './checkpoints/commands.ts';
 import { CommandSet } from './command-set.ts';
 import { acknowledge, changeInvisible, deliver, offsetSave } from './consumers/commands.ts';
+import { filtersPut } from './consumers/member-filters.ts';
 import { popModePut } from './consumers/pop-modes.ts';
 import { epochEnter } from './consumers/pull-epochs.ts';
 import { pullSwitch } from './consumers/pulled-queues.ts';
@@ -112,6 +113,7 @@ const DECLARATIONS = [
   liteReaderPut,
   broadcastRewind,
   staleFilePut,
+  filtersPut,
   epochEnter,
   groupPolicyPut,
   groupDelete,

@@ -40,6 +40,7 @@ import { archiveKeyFile, archiveMark } from './archive/archive-mark.ts';
 import { catalogueOverrides } from './catalogue/overrides.ts';
 import { catalogueHead, catalogueItems, catalogueJournal } from './catalogue/tables.ts';
 import { formerQueues } from './consumers/former-queues.ts';
+import { memberFilters } from './consumers/member-filters.ts';
 import { popModes } from './consumers/pop-modes.ts';
 import { epochMembers, pullEpochs } from './consumers/pull-epochs.ts';
 import { pullRewinds } from './consumers/pull-rewinds.ts';
@@ -369,6 +370,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   dayRules,
   staleFiles,
   carriedMessages,
+  memberFilters,
 ];
 
 export const TABLES = new TableSet(TABLE_FORMS);

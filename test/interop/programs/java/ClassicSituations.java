@@ -111,6 +111,7 @@ public final class ClassicSituations {
       case "readableQueues": return readableQueues(topic);
       case "select": return select(topic, args.get(0), String.join(" ", args.subList(1, args.size())));
       case "consumeTags": return consumeTags(topic, args.get(0), args.get(1));
+      case "join": return join(topic, args.get(0), args.get(1), args.get(2));
       case "subscribe": consumers.get(args.get(0)).subscribe(topic, args.get(1)); return "";
       case "sendTagged": return sendTagged(topic, args);
       case "pop": return pop(topic, args.get(0));
@@ -334,6 +335,15 @@ public final class ClassicSituations {
 
   private Object consumeTags(String topic, String group, String tags) throws Exception {
     DefaultMQPushConsumer consumer = consumerOf(topic, group, message -> true);
+    consumer.subscribe(topic, tags);
+    return start(consumer);
+  }
+
+  /** A member with a client of its own, which reports its messages under its name. */
+  private Object join(String topic, String group, String name, String tags) throws Exception {
+    DefaultMQPushConsumer consumer = consumerOf(topic, name, message -> true);
+    consumer.setConsumerGroup(group);
+    consumer.setInstanceName(name);
     consumer.subscribe(topic, tags);
     return start(consumer);
   }

@@ -12,7 +12,7 @@ test('a heartbeat that is served after its connection has closed leaves no membe
     call: async (report: object) => ({ ...report, kind: 'members' }),
   } as unknown as BrokerGateway;
   const members = new LocalMembers({ gateway, clock: new ManualClock(), bootId: 'b' });
-  const consumerGroups = new Map([['g', { isClustering: true, said: {} }]]);
+  const consumerGroups = new Map([['g', { isClustering: true, said: {}, subscriptions: [] }]]);
   const signals = { dead: AbortSignal.abort(), alive: new AbortController().signal };
   for (const [clientId, signal] of Object.entries(signals)) {
     const peer = {
@@ -28,6 +28,6 @@ test('a heartbeat that is served after its connection has closed leaves no membe
       sizeBytes: 1,
     } as unknown as Heartbeat);
   }
-  deepEqual(await members.membersOf('g'), ['alive']);
+  deepEqual((await members.membersOf('g'))?.clientIds, ['alive']);
   members.close();
 });

@@ -4,16 +4,20 @@
  */
 import { SetMap } from '../../../../base/set-map.ts';
 import type { Clock, Timer } from '../../../../io/clock.ts';
+import type { ListedMembers } from '../../../../protocol/requests/pull.ts';
 import {
   ask,
   BrokerError,
   type BrokerGateway,
   type GroupMembers,
+  type MessageFilter,
 } from '../../../common/broker-api.ts';
+import { filterText } from '../../../common/parse-sql-filter.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 import type { ConsumerGroup, Heartbeat, Subscription } from './heartbeat-body.ts';
 import { HeartbeatShares } from './heartbeat-shares.ts';
 import { LastPulls } from './last-pulls.ts';
+import { MemberFilters } from './member-filters.ts';
 import { type MemberNotice, MemberNotices } from './member-notices.ts';
 import type { Peer } from './peer.ts';
 import { QueueStarts } from './queue-starts.ts';
@@ -25,8 +29,8 @@ export interface LocalMembersOptions {
   readonly bootId: string;
 }
 
-/** Client ids by consumer group. */
-type Members = ReadonlyMap<string, readonly string[]>;
+/** By consumer group. */
+type Members = ReadonlyMap<string, ListedMembers>;
 const NO_MEMBERS: Members = new Map();
 
 export class LocalMembers {
@@ -36,6 +40,7 @@ export class LocalMembers {
   readonly producers = new SetMap<Peer>();
   readonly #byClientId = new SetMap<Peer>();
   readonly #shares = new HeartbeatShares();
+  readonly #filters = new MemberFilters();
   /** By consumer group and topic: the answers of `subscriptionOf` since the last heartbeat in that group. */
   readonly #newest = new Map<string, Map<string, Subscription>>();
   readonly #options: LocalMembersOptions;
@@ -85,6 +90,11 @@ export class LocalMembers {
     if (before !== namesIn(heartbeat)) await this.#report();
   }
 
+  /** Resolves when the leader has a filter that only pulls show. */
+  async pulledWith(peer: Peer, group: string, topic: string, filter: MessageFilter): Promise<void> {
+    if (this.#filters.notePull(peer, group, topic, filter)) await this.#report();
+  }
+
   async left(peer: Peer): Promise<void> {
     this.#unlist(peer);
     this.#shares.release(peer);
@@ -126,7 +136,7 @@ export class LocalMembers {
   }
 
   /** null: not all nodes have reported their members yet. */
-  async membersOf(group: string): Promise<readonly string[] | null> {
+  async membersOf(group: string): Promise<ListedMembers | null> {
     return (await this.#report()).get(group) ?? null;
   }
 
@@ -171,9 +181,7 @@ export class LocalMembers {
     if (this.#closing.signal.aborted) return NO_MEMBERS;
     this.#timer?.cancel();
     const groups = this.#groups();
-    if (groups.length > 0) {
-      this.#timer = clock.setTimer(LIMITS.reportPeriodMs, () => void this.#report());
-    }
+    if (groups.length > 0) this.#reportIn(LIMITS.reportPeriodMs);
     const deadlineAtMonotonicMs = clock.monotonicMs() + LIMITS.callMs;
     const context = { deadlineAtMonotonicMs, signal: this.#closing.signal };
     // If the report is lost, the leader learns of that from their silence.
@@ -186,12 +194,19 @@ export class LocalMembers {
         context,
       );
       this.#tell(answer.groups);
-      return new Map(answer.groups.map(({ group, clientIds }) => [group, clientIds]));
+      if (answer.groups.some(({ isMixed }) => isMixed)) this.#reportIn(LIMITS.mixedReportPeriodMs);
+      return new Map(answer.groups.map((listed) => [listed.group, listed]));
     } catch (error) {
       // Without a leader no client is notified, and members keep their queues.
       if (!(error instanceof BrokerError)) throw error;
       return NO_MEMBERS;
     }
+  }
+
+  #reportIn(pauseMs: number): void {
+    this.#timer?.cancel();
+    if (this.#closing.signal.aborted) return;
+    this.#timer = this.#options.clock.setTimer(pauseMs, () => void this.#report());
   }
 
   #groups(): readonly GroupMembers[] {
@@ -200,7 +215,8 @@ export class LocalMembers {
       const clientIds: string[] = [];
       for (const { heartbeat } of peers)
         if (heartbeat?.consumerGroups.get(group)?.isClustering) clientIds.push(heartbeat.clientId);
-      if (clientIds.length > 0) groups.push({ group, clientIds });
+      if (clientIds.length > 0)
+        groups.push({ group, clientIds, filters: this.#filters.of(group, peers) });
     }
     return groups;
   }
@@ -224,9 +240,11 @@ export class LocalMembers {
    * an outdated subscription for half a minute, so it is notified later. A lite pull consumer waits for the notification,
    * and sends its subscription with each pull.
    */
-  #tell(groups: readonly GroupMembers[]): void {
+  #tell(groups: readonly ListedMembers[]): void {
     const [now, later]: [MemberNotice[], MemberNotice[]] = [[], []];
-    for (const { group, clientIds } of groups) {
+    for (const { group, clientIds: active, idleIds = [] } of groups) {
+      // No client id is empty.
+      const clientIds = [...active, '', ...idleIds];
       const before = this.#told.get(group) ?? [];
       if (before.join(' ') === clientIds.join(' ')) continue;
       this.#told.set(group, clientIds);
@@ -245,8 +263,12 @@ export class LocalMembers {
   }
 }
 
-/** The text stays equal as long as a client is a member of the same groups. */
+/** The text stays equal as long as a client is a member of the same groups, with the same filters. */
 function namesIn(heartbeat: Heartbeat | null): string {
   if (heartbeat === null || heartbeat.consumerGroups.size === 0) return '';
-  return [heartbeat.clientId, ...[...heartbeat.consumerGroups.keys()].sort()].join(' ');
+  const names = [...heartbeat.consumerGroups].flatMap(([group, { subscriptions }]) => [
+    group,
+    ...[...subscriptions].map(([topic, { filter }]) => `${group} ${topic} ${filterText(filter)}`),
+  ]);
+  return [heartbeat.clientId, ...names.sort()].join(' ');
 }

@@ -96,6 +96,9 @@ export const consumerList: Handler = async ({ fields, language }, peer, environm
   return listOf(await membersFor(group, peer, environment, waitMs)).answer;
 };
 
+/** The Java client keeps its queues if the list is empty. */
+const ONLY_POLLERS = ['members-that-poll'];
+
 /** All members of a group ask after a change, and get the list of one report. */
 const lists = new WeakMap<readonly string[], { ids: ReadonlySet<string>; answer: Answer }>();
 
@@ -108,7 +111,7 @@ function listOf(consumerIdList: readonly string[]) {
   return list;
 }
 
-/** A client that is missing from the list drops all its queues, so it gets an error instead. @throws Refusal */
+/** A client that is missing from the list drops all its queues, so it gets an error instead, unless it is meant to. @throws Refusal */
 export async function membersFor(
   group: string,
   peer: Peer,
@@ -118,9 +121,12 @@ export async function membersFor(
   const untilMs = clock.monotonicMs() + waitMs;
   for (;;) {
     const own = peer.heartbeat;
-    const clientIds = await members.membersOf(group);
-    if (clientIds !== null && (own === null || listOf(clientIds).ids.has(own.clientId)))
-      return clientIds;
+    const listed = await members.membersOf(group);
+    if (listed !== null) {
+      const { clientIds, idleIds = [] } = listed;
+      if (own === null || listOf(clientIds).ids.has(own.clientId) || idleIds.includes(own.clientId))
+        return clientIds.length === 0 && idleIds.length > 0 ? ONLY_POLLERS : clientIds;
+    }
     if (clock.monotonicMs() >= untilMs || peer.signal.aborted) break;
     await new Promise<void>((resolve) => clock.setTimer(LIMITS.membersRetryMs, resolve));
   }

@@ -12,7 +12,6 @@ import {
   type AnswerTo,
   ask,
   BrokerError,
-  type MessageFilter,
   type PullOutcome,
   type PullRequest,
 } from '../../../common/broker-api.ts';
@@ -43,7 +42,7 @@ const CODE_OF: Readonly<Record<PullOutcome, number>> = {
 export const pullMessage: Handler = async ({ fields }, peer, environment) => {
   const header = readExt(PULL, fields);
   const { brokerName, group, topic, queueId, sysFlag } = header;
-  const filter = filterFor(header, environment);
+  const { filter, ...assumed } = filterFor(header, peer, environment);
   environment.members.pulls.note(peer, header);
   if ((sysFlag & PULL_FLAG.commitOffset) !== 0) noteCommit(header, peer, environment);
   const mayWait = (sysFlag & PULL_FLAG.suspend) !== 0;
@@ -62,6 +61,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     topic,
     queueId,
     filter,
+    ...assumed,
     queueOffset,
     waitMs,
     countMax: Math.min(countMax, 0xffff),
@@ -77,6 +77,18 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     ...(isSeeking && { isSeeking }),
     ...(isResuming && isOrBecomesMember && { isResuming }),
   };
+  if ((sysFlag & PULL_FLAG.subscription) !== 0)
+    await environment.members.pulledWith(peer, group, topic, filter);
+  return answerPull(request, isLite, peer, environment);
+};
+
+async function answerPull(
+  request: PullRequest,
+  isLite: boolean,
+  peer: Peer,
+  environment: Environment,
+): Promise<Answer> {
+  const { group, queueOffset, waitMs } = request;
   const { clock } = environment;
   const emptyAtMs = clock.monotonicMs() + Math.min(waitMs, LIMITS.failedPullMsMin);
   try {
@@ -113,7 +125,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
       records: NOTHING,
     });
   }
-};
+}
 
 const NOTHING = new Uint8Array(0);
 
@@ -150,10 +162,20 @@ function broadcastFields(header: PullHeader, peer: Peer, { members }: Environmen
   return { broadcaster, ...members.pulls.originOf(peer, header, header.queueOffset) };
 }
 
-/** Takes the filter from the pull, or from the consumer group's last heartbeat. */
-function filterFor(header: PullHeader, { members }: Environment): MessageFilter {
+/**
+ * Takes the filter from the pull, or from the member's heartbeat. Without that it takes another member's, although the client
+ * drops what its own filter rejects.
+ */
+function filterFor(
+  header: PullHeader,
+  { heartbeat }: Peer,
+  { members }: Environment,
+): Pick<PullRequest, 'filter' | 'isFilterAssumed'> {
   const { group, topic, sysFlag, subscription, expressionType } = header;
-  if ((sysFlag & PULL_FLAG.subscription) !== 0) return filterOf(subscription, expressionType);
+  if ((sysFlag & PULL_FLAG.subscription) !== 0)
+    return { filter: filterOf(subscription, expressionType) };
+  const own = heartbeat?.consumerGroups.get(group)?.subscriptions.get(topic);
+  if (own !== undefined && own.version >= header.subscriptionVersion) return { filter: own.filter };
   const known = members.subscriptionOf(group, topic);
   if (known === undefined || known === null) {
     throw new Refusal(
@@ -161,7 +183,8 @@ function filterFor(header: PullHeader, { members }: Environment): MessageFilter 
       `Consumer group "${group}" has not subscribed to topic "${topic}" yet. Retry after its next heartbeat.`,
     );
   }
-  if (known.version >= header.subscriptionVersion) return known.filter;
+  if (known.version >= header.subscriptionVersion)
+    return { filter: known.filter, isFilterAssumed: true };
   throw new Refusal(
     CODE.subscriptionNotLatest,
     `The subscription of consumer group "${group}" to topic "${topic}" has changed. Retry after its next heartbeat.`,

@@ -61,6 +61,10 @@ export class ClientTable {
     this.#signs.set(clientId, { ...sign, isDisconnected: true });
   }
 
+  isGone(clientId: string): boolean {
+    return this.#signs.get(clientId)?.isGone === true;
+  }
+
   isDisconnected(clientId: string): boolean {
     return this.#signs.get(clientId)?.isDisconnected === true;
   }

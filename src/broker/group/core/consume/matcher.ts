@@ -23,7 +23,15 @@ export interface Condition {
   /** Equivalent filters have the same name. */
   readonly name: string;
   readonly takesAll: boolean;
+  /** Whether the message may match, judged without reading it; null if it must be read. */
+  glance(unit: QueueUnit): boolean | null;
   matches(message: StoredMessage): boolean;
+}
+
+/** The filters of other members that want a message, and the topic that they are for. */
+export interface Claim {
+  readonly topic: string;
+  readonly filterNames: readonly string[];
 }
 
 export interface Matcher extends Condition {
@@ -31,10 +39,10 @@ export interface Matcher extends Condition {
   readonly condition: Condition;
   /** How many expired deliveries one plan examines. */
   readonly dueMax: number;
-  /** Whether the message may match, judged without reading it; null if it must be read. */
-  glance(unit: QueueUnit): boolean | null;
   /** Caches the result of reading a message. */
   learn(unit: QueueUnit, isMatch: boolean): void;
+  /** Set if a message that does not match must be left for another member. Absent while no other filter is live. */
+  claimOn?(unit: QueueUnit): Claim | null;
 }
 
 /**

@@ -52,6 +52,7 @@ test('a turn reads a bounded share, and lets others work in between', async () =
       const condition: Condition = {
         name: 'none',
         takesAll: false,
+        glance: () => null,
         matches: () => {
           nowMs += matchMs;
           return false;

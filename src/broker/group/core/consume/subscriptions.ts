@@ -1,6 +1,6 @@
 /**
- * Tracks the filters with which the members of each consumer group poll, to detect two problems:
- * - Members with different filters for a topic skip each other's messages. Operators are told.
+ * Tracks the filters with which the members of each consumer group poll, to detect two things:
+ * - Members with different filters for a topic slow each other down (live-filters.ts). Operators are told.
  * - An expired delivery that no filter matches any more would stay for ever.
  *
  * In memory only: a new leader starts afresh and detects them a little later.
@@ -10,7 +10,11 @@ import { type StoredMessage, tagOf } from '../../../../protocol/message/message-
 import type { MessageFilter, ReceiveRequest } from '../../../common/broker-api.ts';
 import type { BrokerCounters } from '../../../common/counters.ts';
 import { SUBSCRIPTIONS as LIMITS } from '../../../common/limits/consume.ts';
+import type { ClientTable } from './clients.ts';
+import type { FilterWatch, Holding } from './filter-watch.ts';
+import type { LiveFilters } from './live-filters.ts';
 import type { Condition } from './matcher.ts';
+import type { Takeovers } from './takeovers.ts';
 
 /** A member and its filter. */
 export type Subscriber = MessageFilter & { readonly clientId: string };
@@ -35,15 +39,14 @@ export type SubscriptionEvent =
 export interface SubscriptionsOptions {
   readonly clock: Clock;
   readonly counters: BrokerCounters;
+  readonly clients: ClientTable;
+  readonly filters: LiveFilters;
+  readonly takeovers: Takeovers;
   readonly onEvent: (event: SubscriptionEvent) => void;
 }
 
-/** Times are monotonic. */
 interface Filter {
-  readonly subscriber: Subscriber;
   readonly condition: Condition;
-  readonly firstAskedAtMs: number;
-  readonly lastAskedAtMs: number;
   /** Time of the last use, measured in {@link Watch.polledMs}. */
   readonly lastAskedPolledMs: number;
 }
@@ -59,8 +62,6 @@ interface Watch {
   completeFromPolledMs: number;
   /** Filters by name, least recently used first. */
   readonly filters: Map<string, Filter>;
-  /** Two members whose filters conflict; `atMs` is when both were last seen. */
-  mixed: { readonly subscribers: readonly [Subscriber, Subscriber]; readonly atMs: number } | null;
   readonly toldAtMs: Record<SubscriptionEvent['kind'], number>;
 }
 
@@ -78,34 +79,30 @@ export class Subscriptions {
     this.#watches.clear();
   }
 
-  polled({ group, topic, clientId, filter: asked }: ReceiveRequest, condition: Condition): void {
+  polled({ group, topic }: ReceiveRequest, condition: Condition): void {
     const nowMs = this.#options.clock.monotonicMs();
     const watch = this.#watchOf(group, topic, nowMs);
     watch.polledMs += Math.min(nowMs - watch.lastPollAtMs, LIMITS.pollGapMsMax);
     watch.lastPollAtMs = nowMs;
-    const known = watch.filters.get(condition.name);
-    const isKnown = known !== undefined && nowMs - known.lastAskedAtMs < LIMITS.silenceMsMax;
-    const filter: Filter = {
-      subscriber: { clientId, ...asked },
-      condition,
-      lastAskedAtMs: nowMs,
-      lastAskedPolledMs: watch.polledMs,
-      firstAskedAtMs: isKnown ? known.firstAskedAtMs : nowMs,
-    };
     watch.filters.delete(condition.name);
-    watch.filters.set(condition.name, filter);
+    watch.filters.set(condition.name, { condition, lastAskedPolledMs: watch.polledMs });
     forgetBeyond(watch, LIMITS.filtersMax);
-    this.#compare(watch, filter, nowMs);
+    if (this.noteIfMixed(group, topic)) this.#options.counters.mixedPolls++;
   }
 
-  /** The current conflicts. */
+  /** @returns whether members have different filters */
+  noteIfMixed(group: string, topic: string): boolean {
+    const { clock, filters, takeovers } = this.#options;
+    const mixed = takeovers.isMixed(group)
+      ? this.#mixedIn(filters.watchOf({ group, topic }))
+      : null;
+    if (mixed === null) return false;
+    this.#tell(this.#watchOf(group, topic, clock.monotonicMs()), { kind: 'mixed', ...mixed });
+    return true;
+  }
+
   mixed(): readonly MixedSubscription[] {
-    const nowMs = this.#options.clock.monotonicMs();
-    return [...this.#watches.values()].flatMap(({ group, topic, mixed }) =>
-      mixed === null || nowMs - mixed.atMs >= LIMITS.silenceMsMax
-        ? []
-        : [{ group, topic, subscribers: mixed.subscribers }],
-    );
+    return [...this.#options.takeovers.watches].flatMap((watch) => this.#mixedIn(watch) ?? []);
   }
 
   /**
@@ -143,7 +140,6 @@ export class Subscriptions {
       polledMs: 0,
       completeFromPolledMs: 0,
       filters: new Map(),
-      mixed: null,
       toldAtMs: { mixed: Number.NEGATIVE_INFINITY, unwanted: Number.NEGATIVE_INFINITY },
     };
     this.#watches.delete(key);
@@ -155,22 +151,29 @@ export class Subscriptions {
     return watch;
   }
 
-  /**
-   * Two filters conflict only if each was used after the other first appeared. A member that restarted with a new
-   * subscription does not conflict with its old one.
-   */
-  #compare(watch: Watch, filter: Filter, nowMs: number): void {
-    for (const other of watch.filters.values()) {
-      if (other === filter || other.subscriber.clientId === filter.subscriber.clientId) continue;
-      if (nowMs - other.lastAskedAtMs >= LIMITS.silenceMsMax) continue;
-      if (other.lastAskedAtMs <= filter.firstAskedAtMs) continue;
-      this.#options.counters.mixedPolls++;
-      const subscribers = [other.subscriber, filter.subscriber] as const;
-      watch.mixed = { subscribers, atMs: other.lastAskedAtMs };
-      const { group, topic } = watch;
-      this.#tell(watch, { kind: 'mixed', group, topic, subscribers });
-      return;
+  /** Each of the two members was heard after the other's filter first appeared, so neither is the other before a restart. */
+  #mixedIn(watch: FilterWatch): MixedSubscription | null {
+    const { clients, filters } = this.#options;
+    const members = filters
+      .holdingsOf(watch)
+      .flatMap((held) => held.clientIds.slice(0, 2).map((clientId) => ({ ...held, clientId })));
+    const hasOutlived = (one: Holding & { readonly clientId: string }, other: Holding) =>
+      one.sign !== 'poll' ||
+      (clients.heardAtMsOf(one.clientId) ?? Number.NEGATIVE_INFINITY) >
+        watch.firstAtMsOf(other.condition.name);
+    for (const one of members) {
+      const other = members.find(
+        (each) =>
+          each.clientId !== one.clientId &&
+          each.condition.name !== one.condition.name &&
+          hasOutlived(one, each) &&
+          hasOutlived(each, one),
+      );
+      if (other === undefined) continue;
+      const subscribers = [subscriberOf(one), subscriberOf(other)] as const;
+      return { group: watch.group, topic: watch.topic, subscribers };
     }
+    return null;
   }
 
   #tell(watch: Watch, event: SubscriptionEvent): void {
@@ -179,6 +182,10 @@ export class Subscriptions {
     watch.toldAtMs[event.kind] = nowMs;
     this.#options.onEvent(event);
   }
+}
+
+function subscriberOf({ clientId, filter }: Holding & { readonly clientId: string }): Subscriber {
+  return { clientId, ...filter };
 }
 
 function forgetBeyond(watch: Watch, countMax: number): void {

@@ -6,6 +6,7 @@ import type {
   QueueHead,
   TopicActivity,
 } from '../../../../protocol/requests/activity.ts';
+import { hasFilter } from '../../../../store/state/features/consumers/member-filters.ts';
 import { checkGroupName } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
 import type { Traffic } from '../../../common/traffic.ts';
@@ -108,6 +109,7 @@ async function groupActivities(context: GroupContext, sources: ActivitySources) 
     lagMs: oldestMs === null ? 0 : ageOf(context.clock, oldestMs),
     memberCount: members.get(group)?.size ?? 0,
     deliveredCount: delivered.get(group) ?? 0,
+    ...(lag > 0 && hasFilter(state.tables, group) && { isFiltered: true }),
     ...(state.group(group)?.isPaused && { isPaused: true }),
   }));
 }

@@ -5,7 +5,8 @@
  * Higher priorities come first. Within one priority the order is: expired deliveries, then messages that waited for
  * their message group (turn-order.ts), then new messages, oldest first. The start rotates among queues whose heads are
  * equally old. New messages that the filter rejects count as consumed, unless they are newer than the poll; rejected redeliveries stay for a consumer with
- * another filter. Rationed suspects (suspects.ts) come before or after all these, and one that is due for a trial has a
+ * another filter. So does a new message that another member wants: it becomes due at once, or waits in its message group.
+ * Rationed suspects (suspects.ts) come before or after all these, and one that is due for a trial has a
  * plan of its own.
  *
  * The polls of one turn are planned in sequence over the same views, so each sees what the earlier ones took.
@@ -17,9 +18,10 @@ import type {
   PriorityQueue,
   QueueUnit,
 } from '../../../../store/state/derived-state.ts';
+import { isLeft } from '../../../../store/state/tables/consumers/deliveries.ts';
 import type { WaitingMessages } from '../../../../store/state/tables/consumers/waiting-messages.ts';
-import { CONSUME_LIMITS } from '../../../common/limits/consume.ts';
-import type { Matcher } from '../../core/consume/matcher.ts';
+import { CONSUME_LIMITS, MEMBER_FILTERS } from '../../../common/limits/consume.ts';
+import type { Claim, Matcher } from '../../core/consume/matcher.ts';
 import type { QueueView } from './queue-survey.ts';
 import { heldMaxOf, isRationed, type Redelivery } from './suspects.ts';
 
@@ -46,7 +48,16 @@ export interface DeliveryPlan {
   readonly unread: readonly QueueUnit[];
   /** Queues whose next message the filter rejects, but must not skip. */
   readonly stoppedIn: readonly QueueView[];
+  /** For each queue, the messages that are left for other members, and those left earlier that nobody wants any more. */
+  readonly passedOn: ReadonlyMap<number, PassedOn>;
+  /** For each queue, a message that waits for other members. */
+  readonly claims: ReadonlyMap<
+    number,
+    { readonly queueOffset: QueueOffset; readonly claim: Claim }
+  >;
 }
+
+type PassedOn = Partial<Record<'left' | 'unwanted', { readonly queueOffset: QueueOffset }[]>>;
 
 const FIRST = { attempt: 1, again: null } as const;
 
@@ -144,6 +155,8 @@ class Planner {
   readonly #reordered = new Map<QueueView, Set<number>>();
   readonly #unread: QueueUnit[] = [];
   readonly #stoppedIn: QueueView[] = [];
+  readonly #passedOn = new Map<number, PassedOn>();
+  readonly #claims = new Map<number, { queueOffset: QueueOffset; claim: Claim }>();
   #pickedBytes = 0;
   #scansLeft: number = CONSUME_LIMITS.scannedUnitsMax;
   /** A message did not fit. */
@@ -196,7 +209,9 @@ class Planner {
       const kept: Redelivery[] = [];
       for (const due of view.due) {
         const isTaken =
-          !isRationed(due) && looksLeft-- > 0 && this.#takeAgain(view, due, kept.length);
+          !isRationed(due) &&
+          looksLeft-- > 0 &&
+          (this.#takeAgain(view, due, kept.length) || this.#dropLeft(view, due));
         if (!isTaken) kept.push(due);
       }
       view.due = kept;
@@ -216,6 +231,52 @@ class Planner {
       this.#pick(view, { queueId, queueOffset, unit, attempt: again.attempt, again });
     if (isTaken) this.#touched.add(view);
     return isTaken;
+  }
+
+  /** Filters out a message that was left for a member which has gone. @returns whether it did */
+  #dropLeft(view: QueueView, { expired }: Redelivery): boolean {
+    const unit = isLeft(expired) ? this.#unit(view, expired.queueOffset) : null;
+    if (unit === null || this.#options.matcher.glance(unit) !== false) return false;
+    if (this.#isClaimed(view, expired.queueOffset, unit) || this.#stopsAt(view, unit)) return false;
+    this.#passOn(view, 'unwanted', expired.queueOffset);
+    return true;
+  }
+
+  #isClaimed({ queueId }: QueueView, queueOffset: QueueOffset, unit: QueueUnit): boolean {
+    const claim = this.#options.matcher.claimOn?.(unit) ?? null;
+    if (claim !== null && !this.#claims.has(queueId))
+      this.#claims.set(queueId, { queueOffset, claim });
+    return claim !== null;
+  }
+
+  /** Leaves the next message for another member. @returns false if the queue has to wait for that member */
+  #leave(view: QueueView, { orderKey }: QueueUnit): boolean {
+    if (this.#options.isInQueueOrder) return false;
+    if (orderKey !== NO_ORDER) {
+      this.#hold(view, orderKey);
+      return true;
+    }
+    const leftCount = this.#passedOn.get(view.queueId)?.left?.length ?? 0;
+    if (view.due.length + leftCount >= MEMBER_FILTERS.leftMax) return false;
+    this.#passOn(view, 'left', view.nextOffset);
+    view.busyCount++;
+    this.#advance(view);
+    return true;
+  }
+
+  #passOn(view: QueueView, kind: keyof PassedOn, queueOffset: QueueOffset): void {
+    const passed = this.#passedOn.get(view.queueId) ?? {};
+    this.#passedOn.set(view.queueId, passed);
+    passed[kind] ??= [];
+    passed[kind].push({ queueOffset });
+    this.#touched.add(view);
+  }
+
+  #hold(view: QueueView, orderKey: number): void {
+    view.order.hold(orderKey, view.nextOffset);
+    view.hasWaiting = true;
+    this.#noteOrder(view, orderKey);
+    this.#advance(view);
   }
 
   /** Takes the first waiting message of each message group that the filter accepts. */
@@ -262,6 +323,8 @@ class Planner {
       ),
       unread: this.#unread,
       stoppedIn: this.#stoppedIn,
+      passedOn: this.#passedOn,
+      claims: this.#claims,
     };
   }
 
@@ -269,7 +332,8 @@ class Planner {
     const unit = this.#unit(view, firstOffset);
     if (unit === null) return false;
     const mayMatch = this.#mayMatch(unit);
-    return mayMatch === null || (!mayMatch && this.#stopsAt(view, unit));
+    if (mayMatch !== false) return mayMatch === null;
+    return this.#isClaimed(view, firstOffset, unit) || this.#stopsAt(view, unit);
   }
 
   /** @param unit one that the filter rejects */
@@ -313,10 +377,7 @@ class Planner {
       const isGated = view.nextOffset >= view.orderedEnd;
       if (isGated && isOrdered(unit, this.#options.isInQueueOrder)) return;
       if (this.#hasToWait(view, unit)) {
-        view.order.hold(unit.orderKey, view.nextOffset);
-        view.hasWaiting = true;
-        this.#noteOrder(view, unit.orderKey);
-        this.#advance(view);
+        this.#hold(view, unit.orderKey);
         continue;
       }
       const mayMatch = this.#mayMatch(unit);
@@ -326,6 +387,10 @@ class Planner {
       }
       if (mayMatch) {
         heads.set(view, unit);
+        return;
+      }
+      if (this.#isClaimed(view, view.nextOffset, unit)) {
+        if (this.#leave(view, unit)) continue;
         return;
       }
       if (this.#stopsAt(view, unit)) return;

@@ -39,9 +39,12 @@ export function queuesOf({ plan, messages }: PlannedPoll): readonly QueueDeliver
       deliveries: deliveriesByQueue.get(queueId) ?? [],
       passedCount: plan.passedCounts.get(queueId) ?? 0,
       waiting: plan.waiting.get(queueId) ?? [],
+      ...plan.passedOn.get(queueId),
     }))
-    .filter(({ deliveries, passedCount, waiting }) => {
-      return deliveries.length > 0 || passedCount > 0 || waiting.length > 0;
+    .filter(({ deliveries, passedCount, unwanted, waiting }) => {
+      return (
+        deliveries.length > 0 || passedCount > 0 || waiting.length > 0 || unwanted !== undefined
+      );
     });
 }
 

@@ -13,13 +13,15 @@ import type { QueueOffset, Term } from '../../../../base/units.ts';
 import type { Timer } from '../../../../io/clock.ts';
 import { addresseeOf } from '../../../../protocol/message/addressee.ts';
 import type { GroupConfig, TopicConfig } from '../../../../store/state/derived-state.ts';
+import { isLeft } from '../../../../store/state/tables/consumers/deliveries.ts';
 import type { DeliveredMessage } from '../../../common/broker-api.ts';
 import { isExpected } from '../../../common/leadership-lost.ts';
-import { SUSPECTS } from '../../../common/limits/consume.ts';
+import { MEMBER_FILTERS, SUSPECTS } from '../../../common/limits/consume.ts';
 import { EXPANDING } from '../../../common/limits/messages.ts';
 import { PULL_LIMITS } from '../../../common/limits/pull.ts';
 import { deadLetterTopicOf } from '../../../common/names.ts';
 import { isForeign } from '../../../common/readable-bodies.ts';
+import type { Matcher } from '../../core/consume/matcher.ts';
 import { RecordScan, type UnreadMessage } from '../../core/consume/record-scan.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { type MessageKey, messageKey, type ReleaseLock } from '../../core/leader/message-locks.ts';
@@ -32,7 +34,7 @@ import { groupNotFound, topicNotFound } from '../../core/metadata/metadata.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
 import type { QueueOwnership } from '../pull/queue-ownership.ts';
-import { passesGate } from './delivery-plan.ts';
+import { type DeliveryPlan, passesGate } from './delivery-plan.ts';
 import type { LostAnswers } from './lost-answers.ts';
 import type { Closed, OrderGate } from './order-gate.ts';
 import { acceptedOf, type PlannedMessage, type PlannedPoll, queuesOf } from './planned-poll.ts';
@@ -53,6 +55,7 @@ export interface PopDispatcherOptions {
   readonly deadLetterMover: DeadLetterMover;
   readonly lostAnswers: LostAnswers;
   readonly orderGate: OrderGate;
+  readonly matcherOf: (poll: Poll) => Matcher;
   readonly suspects: Suspects;
   readonly trials: Trials;
   readonly ownership: Pick<QueueOwnership, 'giveBackIfSilent'>;
@@ -85,6 +88,8 @@ export class PopDispatcher {
   #startQueue = 0;
   /** The last plan left a poll waiting because of a suspect. */
   #isWithholding = false;
+  /** The last plan left a message for a member with another filter, which may go away. */
+  #isLeaving = false;
 
   constructor(context: GroupContext, options: PopDispatcherOptions) {
     this.#context = context;
@@ -189,9 +194,10 @@ export class PopDispatcher {
     const stoppedMs = this.#stopped.onTurn(planned.length + unread.length === 0 ? stopped : null);
     const pulledMs = this.#askForPulledQueues();
     const recheckMs = survey.hasUndecided || this.#isWithholding ? SUSPECTS.recheckMs : Infinity;
+    const leftMs = this.#isLeaving ? MEMBER_FILTERS.tellPeriodMs : Infinity;
     this.#armTimer(
       survey.nextExpiryMs,
-      Math.min(retryInMs ?? Infinity, recheckMs, stoppedMs, pulledMs),
+      Math.min(retryInMs ?? Infinity, recheckMs, stoppedMs, pulledMs, leftMs),
     );
     return { term, planned, unread };
   }
@@ -226,6 +232,7 @@ export class PopDispatcher {
     const planned: PlannedPoll[] = [];
     const unread: UnreadMessage[] = [];
     let stopped: StoppedPoll | null = null;
+    this.#isLeaving = false;
     const turn = new TurnPlanner(this.#context, this.#options, group, survey.views);
     for (const poll of [...this.#polls]) {
       if (poll.isGone) continue;
@@ -233,7 +240,7 @@ export class PopDispatcher {
         poll.onNothingFound();
         continue;
       }
-      const { matcher } = poll;
+      const matcher = this.#options.matcherOf(poll);
       const plan = turn.plan(poll, {
         state: replica.state,
         topic: this.#options.topic,
@@ -247,6 +254,7 @@ export class PopDispatcher {
         startQueue: this.#startQueue + planned.length,
         isPassedOver: (queueId, queueOffset) => poll.hasPassedOver(queueId, queueOffset),
       });
+      if (plan !== null) this.#noteClaims(plan);
       if (plan === null || (plan.nextOffsets.size === 0 && plan.unread.length === 0)) {
         const views = plan?.stoppedIn ?? [];
         if (views.length > 0) stopped ??= { poll, views };
@@ -260,6 +268,15 @@ export class PopDispatcher {
     }
     this.#isWithholding = turn.isWithholding;
     return { planned, stopped, unread };
+  }
+
+  /** A member that pulls gets such a message only if it takes over. */
+  #noteClaims({ claims }: DeliveryPlan): void {
+    const { group, topic } = this.#options;
+    for (const [queueId, { claim, queueOffset }] of claims) {
+      this.#context.takeovers.stopped({ group, topic, queueId }, queueOffset, claim);
+      this.#isLeaving = true;
+    }
   }
 
   #isPaused(poll: Poll): boolean {
@@ -412,7 +429,9 @@ export class PopDispatcher {
     counters.received += given.length;
     const sizeBytes = given.reduce((sum, { pick }) => sum + pick.unit.sizeBytes, 0);
     counters.traffic.deliver(group, topic, given.length, sizeBytes, clock.monotonicMs());
-    counters.redelivered += given.filter(({ pick }) => pick.again !== null).length;
+    counters.redelivered += given.filter(
+      ({ pick: { again } }) => again !== null && !isLeft(again.expired),
+    ).length;
     latest.deliver(given.map((each) => this.#delivered(poll, each)));
   }
 

@@ -19,7 +19,8 @@ import { NAME_LIMITS } from '../../../common/limits/metadata.ts';
 import { knownEndIn, logEndOf } from '../../../common/log-ends.ts';
 import { checkGroupName, checkTopicName, liteHomeOf, quoted } from '../../../common/names.ts';
 import { deliveryMarkAt, issuerSuffixOf, withCrashCount } from '../../../common/receipt-handle.ts';
-import { Matchers } from '../../core/consume/matcher.ts';
+import { type Matcher, Matchers } from '../../core/consume/matcher.ts';
+import { SharingMatchers } from '../../core/consume/sharing-matcher.ts';
 import { WaitingRoom } from '../../core/consume/waiting-room.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { PERMISSION, topicNotFound, topicNotReadable } from '../../core/metadata/metadata.ts';
@@ -62,6 +63,7 @@ export class ReceiveMessage {
   readonly #orderGate: OrderGate;
   readonly #issuerSuffix: string;
   readonly #matchers = new Matchers();
+  readonly #sharing = new SharingMatchers();
   readonly #waiting = new WaitingRoom(LEADER_SHARES.polls);
   #deliveryCount = 0;
   #shift: { readonly term: Term; readonly by: number } | null = null;
@@ -88,7 +90,7 @@ export class ReceiveMessage {
     asked: ReceiveRequest,
     context: ReceiveContext & { readonly isRetry: boolean },
   ): Promise<Received> {
-    const { replica, metadata, clients, subscriptions } = this.#context;
+    const { replica, metadata, clients, filters, subscriptions } = this.#context;
     const { retries, ownership, lite } = this.#options;
     checkReceive(asked);
     const matcher = this.#matchers.of(asked);
@@ -107,6 +109,7 @@ export class ReceiveMessage {
     await this.#context.subscribers.share(request.group, request.topic, traits);
     ownership.giveBackIfSilent(request.group, request.topic);
     retries.onPoll(request.group);
+    await filters.polled(request, matcher.condition);
     subscriptions.polled(request, matcher.condition);
     for (;;) {
       const attempt = this.#lostAnswers.find(request, topic);
@@ -242,12 +245,22 @@ export class ReceiveMessage {
       trials: this.trials,
       lostAnswers: this.#lostAnswers,
       orderGate: this.#orderGate,
+      matcherOf: (poll) => this.#matcherOf(poll),
       nextDeliveryId: (term, isClassic, crashCount) =>
         this.#nextDeliveryId(term, isClassic, crashCount),
       onIdle: () => this.#forget(group, topic),
     });
     dispatchers.set(group, dispatcher);
     return dispatcher;
+  }
+
+  /** The filters of the other members may change while a poll waits. */
+  #matcherOf({ matcher, request }: Poll): Matcher {
+    // A lite consumer has lite topics of its own, whose messages no other member would come for.
+    if (matcher.takesAll || this.#options.lite.orderKeysFor(request) !== null) return matcher;
+    const others = this.#context.filters.ofOthers(request, request.clientId);
+    const rivalry = { topic: request.topic, own: matcher.condition, others };
+    return this.#sharing.of(request, matcher, [rivalry]);
   }
 
   #forget(group: string, topic: string): void {

@@ -3,9 +3,10 @@
  * leader's memory.
  *
  * Invariant: a client gets the complete list or none. With a partial list, a client would take over queues that others
- * consume, and a client missing from it would release all of its own.
+ * consume, and a client missing from it would release all of its own. Only a takeover leaves members out, for that purpose.
  */
 
+import type { ListedMembers } from '../../../../protocol/requests/pull.ts';
 import type { GroupMembers } from '../../../common/broker-api.ts';
 import { PULL_LIMITS as LIMITS } from '../../../common/limits/pull.ts';
 import { checkGroupName, retryTopicOf } from '../../../common/names.ts';
@@ -41,7 +42,7 @@ export class GroupMemberTable {
   }
 
   /** @returns the members of the same consumer groups on all nodes; empty until every node has reported */
-  report(bootId: string, groups: readonly GroupMembers[]): readonly GroupMembers[] {
+  report(bootId: string, groups: readonly GroupMembers[]): readonly ListedMembers[] {
     const nowMs = this.#context.clock.monotonicMs();
     this.#reports.set(bootId, { atMs: nowMs, groups });
     this.#prepare(groups);
@@ -55,7 +56,24 @@ export class GroupMemberTable {
         for (const clientId of clientIds) members.get(group)?.add(clientId);
       }
     }
-    return [...members].map(([group, clientIds]) => ({ group, clientIds: [...clientIds].sort() }));
+    return [...members].map(([group, clientIds]) => this.#listOf(group, [...clientIds].sort()));
+  }
+
+  #listOf(group: string, all: readonly string[]): ListedMembers {
+    const { takeovers } = this.#context;
+    if (!takeovers.isMixed(group)) return { group, clientIds: all };
+    const sides = takeovers.sidesIn(group);
+    if (sides === null) return { group, clientIds: all, isMixed: true };
+    const subscribing = new Set(
+      this.#reported()
+        .flatMap((each) => (each.group === group ? (each.filters ?? []) : []))
+        .flatMap((each) => each.clientIds),
+    );
+    // A member without subscriptions chooses its own queues, and would leave its share unread.
+    const isIdle = (id: string) =>
+      !sides.taking.has(id) && (sides.leaving.has(id) || !subscribing.has(id));
+    const clientIds = all.filter((each) => !isIdle(each));
+    return { group, clientIds, idleIds: all.filter(isIdle), isMixed: true };
   }
 
   /** The members reported so far. */

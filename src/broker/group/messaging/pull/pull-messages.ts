@@ -6,10 +6,16 @@
 import { assert } from '../../../../base/assert.ts';
 import { joinBytes } from '../../../../base/bytes.ts';
 import type { LocalOffset } from '../../../../base/units.ts';
+import { pause } from '../../../../io/pause.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
 import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
 import type { PullOutcome } from '../../../common/broker-api.ts';
-import { CONSUME_LIMITS, LEADER_SHARES, STOPPED } from '../../../common/limits/consume.ts';
+import {
+  CONSUME_LIMITS,
+  LEADER_SHARES,
+  MEMBER_FILTERS,
+  STOPPED,
+} from '../../../common/limits/consume.ts';
 import { PULL_LIMITS as LIMITS } from '../../../common/limits/pull.ts';
 import { checkGroupName, TOOLS_GROUP } from '../../../common/names.ts';
 import type { Matcher } from '../../core/consume/matcher.ts';
@@ -23,6 +29,7 @@ import { ConversionGate } from './conversion-gate.ts';
 import { nameOf } from './member-fence.ts';
 import { decide } from './position-commands.ts';
 import type { PullPlaces } from './pull-places.ts';
+import { PullRivals } from './pull-rivals.ts';
 import {
   type LocalPull,
   type LocalPulled,
@@ -32,11 +39,20 @@ import {
   spanEndOf,
 } from './pull-scan.ts';
 import type { QueueOwnership } from './queue-ownership.ts';
-import type { QueueReader } from './queue-reader.ts';
+import type { QueueRead, QueueReader } from './queue-reader.ts';
 import { rewindBroadcaster } from './reused-offsets.ts';
 import { requireCheckedTopic } from './topic-numbers.ts';
 
 type Wake = (error?: Error) => void;
+
+interface Arrival {
+  readonly matcher: Matcher;
+  /** The end of the queue when the pull came. */
+  readonly arrivalEnd: number;
+  readonly skipEnd: number;
+  /** Monotonic time at which the pull ends empty. */
+  readonly untilMs: number;
+}
 
 export class PullMessages {
   readonly #context: GroupContext;
@@ -44,6 +60,7 @@ export class PullMessages {
   readonly #reader: QueueReader;
   readonly #places: PullPlaces;
   readonly #gate: ConversionGate;
+  readonly #rivals: PullRivals;
   /** The waiting pulls, by topic and queue. */
   readonly #waiting = new Map<string, Map<number, Set<Wake>>>();
   readonly #room = new WaitingRoom(LEADER_SHARES.pulls);
@@ -59,6 +76,7 @@ export class PullMessages {
     this.#reader = reader;
     this.#places = places;
     this.#gate = new ConversionGate(context);
+    this.#rivals = new PullRivals(context);
   }
 
   get waitingCount(): number {
@@ -77,16 +95,26 @@ export class PullMessages {
     if (request.group !== TOOLS_GROUP) await metadata.groupForReceive(request.group);
     const waitMs = Math.min(request.waitMs, call.remainingMs - CONSUME_LIMITS.answerMarginMs);
     const untilMs = clock.monotonicMs() + waitMs;
-    let from = request.queueOffset;
     if (request.broadcaster === undefined)
-      await this.#places.formerOwners.check(request, from, request.epoch);
+      await this.#places.formerOwners.check(request, request.queueOffset, request.epoch);
     await this.#noteReader(request);
+    await this.#rivals.note(request, matcher);
     this.#places.newcomers.meet(request);
     await this.#places.newcomers.admit(request);
     if (request.broadcaster !== undefined) {
       const back = await rewindBroadcaster(this.#context, request, request.broadcaster);
       if (back !== null) return this.#answer(request, back.outcome, back.to);
     }
+    return this.#serve(request, { matcher, arrivalEnd, skipEnd, untilMs }, call);
+  }
+
+  async #serve(
+    request: LocalPull,
+    { matcher, arrivalEnd, skipEnd, untilMs }: Arrival,
+    call: ServeContext,
+  ): Promise<LocalPulled> {
+    const { clock, replica } = this.#context;
+    let from = request.queueOffset;
     const reader = {
       group: request.group,
       topic: request.topic,
@@ -102,14 +130,16 @@ export class PullMessages {
         request.epoch === undefined && isFixed(replica.state.layout(request.topic));
       if (isOutdated || mustResolveReset(replica.state, request))
         return this.#answer(request, 'nothingNew', request.queueOffset);
+      if (this.#rivals.givesWay(request, matcher)) return this.#hold(request, from, untilMs, call);
       const elsewhere = await this.#redirect(request, from);
       if (elsewhere !== null) return elsewhere;
       // This check follows the redirection: a paused member still keeps its queues, and follows a reset.
       this.#context.metadata.requireNotPaused(request.group);
       const isHeld = this.#gate.holds(reader);
-      const { nextOffset, records, invisibleUntilMs, isStopped } = isHeld
-        ? { nextOffset: from, records: [], invisibleUntilMs: 0, isStopped: false }
-        : await this.#reader.read(request, matcher, from, skipEnd);
+      const read: Omit<QueueRead, 'isWhole'> = isHeld
+        ? { nextOffset: from, records: [], invisibleUntilMs: 0 }
+        : await this.#read(request, matcher, from, skipEnd);
+      const { nextOffset, records, invisibleUntilMs, isStopped, claim } = read;
       if (records.length > 0) return this.#answer(request, 'found', nextOffset, records);
       from = nextOffset;
       // There is no await between this read and the wait below, so no new message is missed.
@@ -119,6 +149,7 @@ export class PullMessages {
         const isPassed = request.isSettled === true && sentTo > from;
         return this.#answer(request, isPassed ? 'passed' : 'moved', sentTo);
       }
+      if (claim !== undefined) return this.#hold(request, from, untilMs, call);
       const leftMs = untilMs - clock.monotonicMs();
       if (isStopped) {
         // A pull that could skip nothing of a backlog is repeated at once.
@@ -140,6 +171,26 @@ export class PullMessages {
       // The pull of a member that has left would take its queue back from pop consumers.
       if (this.#ownership.isAbandoned(request)) return this.#answer(request, 'nothingNew', from);
     }
+  }
+
+  async #read(request: LocalPull, plain: Matcher, from: LocalOffset, skipEnd: number) {
+    const { subscriptions, takeovers } = this.#context;
+    const matcher = this.#rivals.matcherOf(request, plain);
+    const read = await this.#reader.read(request, matcher, from, skipEnd);
+    if (read.claim !== undefined) {
+      takeovers.stopped(request, read.nextOffset, read.claim);
+      subscriptions.noteIfMixed(request.group, read.claim.topic);
+    }
+    return read;
+  }
+
+  /** Answers a pull that must leave the queue to other members. A client repeats an empty pull at once. */
+  async #hold(request: LocalPull, at: LocalOffset, untilMs: number, { signal }: ServeContext) {
+    if (at > request.queueOffset) return this.#answer(request, 'passed', at);
+    const { clock } = this.#context;
+    const leftMs = Math.min(untilMs - clock.monotonicMs(), MEMBER_FILTERS.tellPeriodMs);
+    if (leftMs > 0) await pause(clock, leftMs, signal);
+    return this.#answer(request, 'nothingNew', at);
   }
 
   /** Resolves when the client has reason to pull again. Until then, unwanted messages cost it no request. */

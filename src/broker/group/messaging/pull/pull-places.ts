@@ -64,6 +64,8 @@ export class PullPlaces {
   isForFollower(request: LocalPull): boolean {
     const { allowsFollower, broadcaster, group, quotaUser: user, topic } = request;
     if (allowsFollower !== true || broadcaster !== undefined) return false;
+    // Only the leader knows which members have which filter.
+    if (!this.#context.filters.isOnlyRecorded(request, request.filter)) return false;
     // Only the leader can enter a newcomer.
     if (request.isSeeking === true && this.fence.isOutsideAhead(request, request.queueOffset))
       return false;

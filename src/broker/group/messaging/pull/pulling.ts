@@ -57,6 +57,7 @@ type Kind =
   | 'offsetPut'
   | 'offsetAtTime'
   | 'membersReport'
+  | 'filtersTell'
   | 'sendBack'
   | 'queueLock'
   | 'formerQueues'
@@ -115,7 +116,7 @@ export class Pulling {
   }
 
   handlers(): Handlers<Kind> {
-    const { state, subscribers } = this.#context;
+    const { filters, state, subscribers } = this.#context;
     return {
       // Messages are committed and need no confirmation. A former leader may not know the end of the queue, so a
       // majority has to confirm `moved`.
@@ -127,6 +128,8 @@ export class Pulling {
         const { group, groupId = 0, topics, pulledQueueIds = [], resetQueueIds = [] } = request;
         requireNotDeleted(state, group, groupId);
         await subscribers.announce(group, topics);
+        const known = topics.filter((each) => state.topic(each) !== null);
+        await Promise.all(known.map((each) => filters.record({ group, topic: each })));
         const [topic = ''] = topics;
         for (const queueId of new Set(pulledQueueIds))
           await expectMembers(this.#context, this.ownership, { group, topic, queueId });
@@ -145,9 +148,16 @@ export class Pulling {
           queueOffset: shownOffsetOf(state, { topic, queueId, queueOffset }),
         };
       }),
-      membersReport: decided(({ bootId, groups, leftGroups = [] }) => {
+      membersReport: decided(async ({ bootId, groups, leftGroups = [] }) => {
         for (const group of leftGroups) this.ownership.onLeft(group);
-        return { kind: 'members', groups: this.#members.report(bootId, groups) };
+        const recording = filters.reported(bootId, groups, leftGroups);
+        const listed = this.#members.report(bootId, groups);
+        await recording;
+        return { kind: 'members', groups: listed };
+      }),
+      filtersTell: decided(async ({ from, subscriptions }) => {
+        await Promise.all(subscriptions.map((each) => filters.told(from, each)));
+        return { kind: 'filtersTold' };
       }),
       sendBack: decided(async (request) => ({
         kind: 'sentBack',

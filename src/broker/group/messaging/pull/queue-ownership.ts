@@ -8,6 +8,7 @@
 
 import { LruCache } from '../../../../base/lru-cache.ts';
 import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
+import { MEMBER_FILTERS } from '../../../common/limits/consume.ts';
 import { PULL_LIMITS as LIMITS } from '../../../common/limits/pull.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
@@ -61,7 +62,10 @@ export class QueueOwnership {
 
   /** Whether the last member has unregistered. An orderly one that has lost its connections may still rely on its locks. */
   isAbandoned({ group, topic }: Pick<GroupQueue, 'group' | 'topic'>): boolean {
-    if (!this.#hasLeft(group) || !this.#members.isEmpty(group)) return false;
+    return this.#hasLeft(group) && this.#members.isEmpty(group) && this.#isUnlocked(group, topic);
+  }
+
+  #isUnlocked(group: string, topic: string): boolean {
     const { state, time } = this.#context;
     return [...state.pulling.locks(group, topic)].every(([, lock]) => lock.untilMs <= time.nowMs());
   }
@@ -99,11 +103,14 @@ export class QueueOwnership {
 
   /** Whether members pull the topic, and have neither fallen silent nor left. */
   isActive(group: string, topic: string): boolean {
-    const { clock, state } = this.#context;
+    const { clock, state, takeovers } = this.#context;
     if (state.pulling.queues(group, topic).size === 0 || this.isAbandoned({ group, topic }))
       return false;
     const sinceMs = Math.max(this.#leadingSinceMs, this.#pulledAtMs.get(keyOf(group, topic)) ?? 0);
-    return clock.monotonicMs() - sinceMs < LIMITS.silenceMsMax;
+    const isGivingWay =
+      takeovers.pollsTakingOver({ group, topic }) !== null && this.#isUnlocked(group, topic);
+    const silenceMsMax = isGivingWay ? MEMBER_FILTERS.givingWayMs : LIMITS.silenceMsMax;
+    return clock.monotonicMs() - sinceMs < silenceMsMax;
   }
 
   /** Called while polls wait. Returns the queues to pop consumers unless members pull. */

@@ -13,7 +13,7 @@ import {
 } from '../../../../protocol/message/message-record.ts';
 import type { QueueUnit } from '../../../../store/state/derived-state.ts';
 import { COLD_READS, PULL_LIMITS as LIMITS } from '../../../common/limits/pull.ts';
-import { type Matcher, Matchers } from '../../core/consume/matcher.ts';
+import { type Claim, type Matcher, Matchers } from '../../core/consume/matcher.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { readRecordsUnlessGone } from '../../core/messages/message-reader.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
@@ -26,6 +26,8 @@ export interface QueueRead extends Omit<PullScan, 'units'> {
   readonly isWhole: boolean;
   /** The read ended at a message that it must not skip. */
   readonly isStopped?: true;
+  /** That message is for other members. */
+  readonly claim?: Claim;
 }
 
 export class QueueReader {
@@ -67,15 +69,22 @@ export class QueueReader {
       from,
       nowMs: time.nowMs(),
       countMax: Math.max(1, Math.min(request.countMax, LIMITS.countMax)),
-      mayMatch: (unit) => matcher.glance(unit) !== false,
+      mayMatch: (unit) => matcher.glance(unit) !== false || Boolean(matcher.claimOn?.(unit)),
     });
     const read = await this.#readRecords(units.map(({ unit }) => unit));
     const records: Uint8Array[] = [];
     let stop = matcher.takesAll ? Number.POSITIVE_INFINITY : Math.max(from, skipEnd);
+    let claim: Claim | null = null;
     for (const [at, found] of units.entries()) {
       const record = read[at] ?? null;
       if (found.queueOffset > stop) break;
-      if (record === null || !isMatch(matcher, found, record)) continue;
+      if (record === null) continue;
+      if (!isMatch(matcher, found, record)) {
+        claim = this.#claimOn(request, matcher, found);
+        if (claim === null) continue;
+        stop = found.queueOffset;
+        break;
+      }
       records.push(found.attempts === 0 ? record : withAttempts(record, found.attempts));
       if (found.queueOffset === stop) stop++;
     }
@@ -87,7 +96,20 @@ export class QueueReader {
       invisibleUntilMs: null,
       isWhole,
       isStopped: true,
+      ...(claim && { claim }),
     };
+  }
+
+  /** A member that is behind the offset of its consumer group passes what the others have finished. */
+  #claimOn(queue: GroupQueue, matcher: Matcher, { queueOffset, unit }: FoundUnit): Claim | null {
+    const claim = matcher.claimOn?.(unit) ?? null;
+    if (claim === null) return null;
+    const { consumerOffset } = this.#context.state.progress(
+      queue.group,
+      queue.topic,
+      queue.queueId,
+    );
+    return queueOffset >= consumerOffset ? claim : null;
   }
 
   #readRecords(units: readonly QueueUnit[]): Promise<readonly (Uint8Array | null)[]> {

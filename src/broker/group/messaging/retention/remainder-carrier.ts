@@ -61,7 +61,7 @@ async function thin(
   for (let beforeOffset = PhysicalOffset(0); beforeOffset < start.physicalOffset; ) {
     if (!(await isAllowed())) return false;
     beforeOffset = nextCutOf(context, queue, start.physicalOffset);
-    const why = { cause, atMs: time.nowMs(), sifted: [] };
+    const why = { cause, atMs: time.nowMs(), sifted: queue.sieve.sifted };
     const result = await proposer.proposeCommand(term, {
       kind: 'queueThin',
       ...place,

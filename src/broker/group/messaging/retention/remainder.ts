@@ -12,6 +12,7 @@ import type { Topic } from '../../../../store/state/tables/topics/topic-table.ts
 import { RETENTION } from '../../../common/limits/retention.ts';
 import type { RecordSource } from '../../core/messages/message-reader.ts';
 import type { Step } from './pace.ts';
+import { Sieve } from './sieve.ts';
 
 export interface OwedMessage extends QueueUnit {
   readonly queueOffset: QueueOffset;
@@ -25,6 +26,7 @@ export interface OwingQueue {
   readonly queueId: number;
   /** What has to be carried, by ascending offset. */
   readonly messages: readonly OwedMessage[];
+  readonly sieve: Sieve;
 }
 
 export interface Remainder {
@@ -98,14 +100,18 @@ class Search {
     const from = unread.reduce<number>((lowest, each) => Math.min(lowest, each.from), end);
     const found = new Map<QueueOffset, OwedMessage>();
     const queue = { topicNumber: topic.number, queueId };
-    for (const offsets of [...others, messagesBetween(tables, queue, from, end)]) {
+    const sieve = new Sieve(replica, topic.number, unread);
+    const unsifted = messagesBetween(tables, queue, from, end);
+    for (const offsets of [...others, unsifted]) {
       await step();
       for (const queueOffset of offsets) {
         const unit = tables.queues.unit(topic.number, queueId, queueOffset);
         if (unit === null) continue;
         if (unit.physicalOffset >= this.beforeOffset) break;
         const placedAt = replica.state.copyOf(unit.physicalOffset) ?? unit.physicalOffset;
-        if (placedAt < this.beforeOffset && !found.has(queueOffset)) {
+        const isNew = placedAt < this.beforeOffset && !found.has(queueOffset);
+        const isOwed = isNew && (offsets !== unsifted || (await sieve.isOwed(queueOffset, unit)));
+        if (isOwed) {
           found.set(queueOffset, { ...unit, queueOffset, placedAt });
           this.#count(unit, placedAt);
         }
@@ -113,7 +119,7 @@ class Search {
       }
     }
     const messages = [...found.values()].sort((a, b) => a.queueOffset - b.queueOffset);
-    this.#queues.push({ topic, queueId, messages });
+    this.#queues.push({ topic, queueId, messages, sieve });
   }
 
   result(): Remainder | null {

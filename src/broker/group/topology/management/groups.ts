@@ -5,6 +5,7 @@ import { assert } from '../../../../base/assert.ts';
 import { delayFieldsOf, delaysProblem, retryOf } from '../../../../protocol/group-policy.ts';
 import type { GroupConfig } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
+import { hasFilter } from '../../../../store/state/features/consumers/member-filters.ts';
 import { exclusiveGroups } from '../../../../store/state/features/lite/lite-choices.ts';
 import { withPolicy } from '../../../../store/state/tables/groups/group-table.ts';
 import {
@@ -173,7 +174,8 @@ export class Groups {
       const local = describeQueues(state, config, topic);
       queues.push(shownQueues(this.#context, topic, local, ['consumerOffset', 'nextOffset']));
     });
-    return { ...describeGroup(state, config), queues: queues.flat() };
+    const filtered = hasFilter(state.tables, config.group) && { isFiltered: true };
+    return { ...describeGroup(state, config), ...filtered, queues: queues.flat() };
   }
 
   /** Lists the consumer groups by name, without their queues. */

@@ -9,6 +9,7 @@ import type { Tables } from '../../tables/tables.ts';
 import { accountTimeField, actorField } from '../account/reason.ts';
 import { closeGroupAccounts, occasionOf } from '../account/unconsumed-removals.ts';
 import { formerQueues } from '../consumers/former-queues.ts';
+import { memberFilters } from '../consumers/member-filters.ts';
 import { popModes } from '../consumers/pop-modes.ts';
 import { epochMembers, pullEpochs } from '../consumers/pull-epochs.ts';
 import { pullRewinds } from '../consumers/pull-rewinds.ts';
@@ -118,8 +119,10 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
     forgetLiteReader(tables, group);
     endLetterRun(tables, group);
     if (withOffsets) tables.of(formerQueues).clear({ group });
-    for (const { topicNumber } of [...tables.of(readers).rows({ group })])
+    for (const { topicNumber } of [...tables.of(readers).rows({ group })]) {
       tables.of(restorePoints).clear({ topicNumber, group });
+      tables.of(memberFilters).clear({ topicNumber, group });
+    }
     tables.of(staleFiles).clear({ group });
     tables.of(readers).clear({ group });
     const [anyRelease] = tables.of(spanReleases).rows();
@@ -151,5 +154,6 @@ export function forgetOffsets(tables: Tables, key: AccountKey): void {
   tables.of(pullEpochs).clear(key);
   tables.of(epochMembers).clear(key);
   tables.of(popModes).clear(key);
+  tables.of(memberFilters).clear(key);
   endLetterRun(tables, key.group);
 }

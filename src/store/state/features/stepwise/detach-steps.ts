@@ -9,6 +9,7 @@ import { commandFormat } from '../../tables/command-format.ts';
 import { actorField } from '../account/reason.ts';
 import { closeGroupAccount, occasionOf } from '../account/unconsumed-removals.ts';
 import { keepFormerQueues } from '../consumers/former-queues.ts';
+import { memberFilters } from '../consumers/member-filters.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';
 import { readers } from '../consumers/readers.ts';
 import { restorePoints } from '../consumers/restore-points.ts';
@@ -78,6 +79,7 @@ export const groupLeave = defineCommand(groupLeaveFormat, {
       tables.of(readers).clear({ group, topic });
       tables.of(spanReleases).clear(key);
       if (hasOffset && !isKept) forgetOffsets(tables, key);
+      tables.of(memberFilters).clear(key);
     }
     return { kind: 'groupLeave' };
   },

@@ -37,6 +37,7 @@ import type {
   QueueDeliveries,
 } from './formats.ts';
 import { InFlightTable } from './in-flight-table.ts';
+import { applyLeft } from './left-messages.ts';
 import { OpenQueues } from './open-queues.ts';
 import { keyOf, type ProgressKey, QUEUE_ID_SIZE_BYTES, suffixOf } from './progress-key.ts';
 import {
@@ -219,6 +220,11 @@ export class ConsumerOffsetTable {
       if (nextOffset <= queueOffset) nextOffset = advance(queueOffset, 1);
     }
     if (run !== null) this.#inFlight.add(state, run);
+    applyLeft(this.#inFlight, state, queue, {
+      from: firstNew,
+      end: nextOffset,
+      atMs: command.atMs,
+    });
     this.#setNextOffset(key, state, nextOffset);
     // The decision may be older than a gap that it passes.
     const gapCount = this.#messages.gapCount(key, firstNew, nextOffset);

@@ -67,6 +67,17 @@ export function unclaimedDelivery({ attempts, atMs, queueOffset }: GivenAgain): 
   };
 }
 
+/** Id of a message that was never delivered, because the member that came to it had another filter. */
+const LEFT = 'left';
+
+export function leftDelivery(queueOffset: QueueOffset, atMs: number): InFlight {
+  return { ...unclaimedDelivery({ attempts: 0, atMs, queueOffset }), deliveryId: LEFT };
+}
+
+export function isLeft({ deliveryId }: InFlight): boolean {
+  return deliveryId === LEFT;
+}
+
 /** Deliveries that differ only in their offset. Runs may interleave. */
 export interface Run {
   /** Any one of them, which may have ended. */

@@ -46,6 +46,8 @@ const waiting = list({
   messageCount: field(3, u64),
 });
 
+const offsets = list({ queueOffset: field(1, queueOffset) });
+
 const queues = list({
   queueId: field(1, u32),
   /**
@@ -61,6 +63,10 @@ const queues = list({
   passedCount: field(4, u64, { since: 2 }),
   /** The new waiting range of each message group whose range changes. A count of 0 clears it. */
   waiting: field(5, waiting, { since: 2 }),
+  /** New messages that are left for a member with another filter. They are in flight, and due at once. */
+  left: field(6, optional(offsets), { since: LEVEL_OF.memberFilters }),
+  /** Messages that were left so, and that no member wants any more. The filter has now left them out. */
+  unwanted: field(7, optional(offsets), { since: LEVEL_OF.memberFilters }),
 });
 
 export const deliverFormat = commandFormat('deliver', 4, {
