@@ -3,6 +3,8 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { retentionChecks } from '../../src/broker/group/admin/plan/retention-checks.ts';
 import { topicsConsumedBy } from '../../src/broker/group/core/metadata/group-topics.ts';
+import { discardedCount, sumOfDiscards } from '../../src/protocol/requests/discards.ts';
+import type { UnsubscribedPart } from '../../src/protocol/requests/unsubscribe.ts';
 import { booksOf } from './books-scene.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
@@ -11,6 +13,10 @@ import { AGE_MS, HOUR_MS, openScene } from './keeping-scene.ts';
 
 const OTHER = 'refunds';
 const REQUEST = { kind: 'groupUnsubscribe', group: GROUP, topic: TOPIC, actor: 'ann' } as const;
+
+function lostCount({ parts }: { readonly parts: readonly UnsubscribedPart[] }): number {
+  return discardedCount(sumOfDiscards(parts[0]!.discards));
+}
 
 /** The group has acknowledged one of five messages and holds one. It also reads another topic. */
 async function open(t: TestContext) {
@@ -36,7 +42,7 @@ test('the plan counts what is discarded, the account names the decision, and the
     runAt(scene, 'group', 'unsubscribe', GROUP, '--topic', TOPIC, ...more);
   match(
     (await run('--dry-run')).stdout,
-    /would be unsubscribed .*\ndiscarding 4 messages \(1 in flight\)/,
+    /would be unsubscribed .*\ndiscarding 4 messages: 3 waiting, 1 in flight/,
   );
   equal((await run()).exit, 2, 'it asks first');
   equal(keptCount(), 4);
@@ -58,10 +64,10 @@ test('messages that are stored after the plan go too, but a reset since then ref
   await pass(0);
   const outdated = await plan();
   await reset('earliest');
-  await rejects(confirm(outdated), /would now lose 5 messages .* more than was confirmed/);
+  await rejects(confirm(outdated), /would now lose 5 messages .* only 4 were confirmed/);
   const planned = await plan();
   await sendEach('f');
-  equal((await confirm(planned)).parts[0]?.messageCount, 6);
+  equal(lostCount(await confirm(planned)), 6);
   deepEqual(await losses(), ['billing 0@0-6 6 unsubscribed ann']);
 });
 
@@ -71,7 +77,7 @@ test('it takes the lite topics too, and spares a later topic of the name', async
   await send({ liteTopic: 'chat' });
   await pass(HOUR_MS);
   const planned = await plan();
-  equal((await confirm(planned)).parts[0]?.messageCount, 5);
+  equal(lostCount(await confirm(planned)), 5);
   deepEqual(topicsConsumedBy(replica.state, GROUP), [OTHER]);
   await serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
   await set({});

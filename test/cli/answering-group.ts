@@ -13,6 +13,7 @@ import type {
   TopicDescription,
   UserDescription,
 } from '../../src/protocol/broker-api.ts';
+import { NO_DISCARDS } from '../../src/protocol/requests/discards.ts';
 import { answered, failed, reportOf } from './memory-environment.ts';
 import { aChanged, aCheck, aHealth, aMembersReport, aTicket, MemoryGroup } from './memory-group.ts';
 import { MemoryRocketMq } from './memory-rocketmq.ts';
@@ -209,8 +210,9 @@ function brokerAnswer(request: BrokerRequest, address: string): BrokerReply {
     case 'identify':
       return answered({ kind: 'identified', ids: [] });
     case 'groupUnsubscribe': {
-      const part = { brokerGroup: 'broker-a', messageCount: 7, inFlightCount: 1, storedCount: 9 };
-      return answered({ kind: 'groupUnsubscribed', parts: [part] });
+      const place = { brokerGroup: 'broker-a', topic: 'orders', group: 'billing' };
+      const discards = [{ ...place, ...NO_DISCARDS, waitingCount: 6, inFlightCount: 1 }];
+      return answered({ kind: 'groupUnsubscribed', parts: [{ discards }] });
     }
     case 'groupPrune':
       return answered({ kind: 'groupPruned', existed: true });

@@ -1,12 +1,17 @@
 /** `mq-raft group unsubscribe`. */
 
 import type { Command } from 'commander';
+import {
+  type DiscardCounts,
+  discardedCount,
+  sumOfDiscards,
+} from '../../protocol/requests/discards.ts';
 import type { UnsubscribedPart } from '../../protocol/requests/unsubscribe.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
+import { discardsJson, discardsText } from '../output/discards.ts';
 import { jsonLine } from '../output/json.ts';
-import { plural } from '../output/text.ts';
 import { askAll } from './unused-groups.ts';
 
 interface Options {
@@ -51,7 +56,7 @@ async function unsubscribe(
   const textOf = (parts: readonly UnsubscribedPart[], verb: string): string => {
     if (parts.length === 0)
       return `consumer group ${group} has no subscription to topic ${topic}\n`;
-    const lost = `${plural(sumOf(parts, 'messageCount'), 'message')} (${sumOf(parts, 'inFlightCount')} in flight)`;
+    const lost = discardsText(totalOf(parts));
     return `consumer group ${group} ${verb} from topic ${topic},\ndiscarding ${lost}\n`;
   };
   let parts = confirmed;
@@ -71,14 +76,14 @@ async function unsubscribe(
     topic,
     isDryRun,
     wasSubscribed: parts.length > 0,
-    messageCount: String(sumOf(parts, 'messageCount')),
-    inFlightCount: String(sumOf(parts, 'inFlightCount')),
+    messageCount: String(discardedCount(totalOf(parts))),
+    ...discardsJson(totalOf(parts)),
   };
   const text = textOf(parts, isDryRun ? 'would be unsubscribed' : 'unsubscribed');
   invocation.print(invocation.output === 'json' ? jsonLine(json) : text);
   return CLI_EXIT.ok;
 }
 
-function sumOf(parts: readonly UnsubscribedPart[], name: 'messageCount' | 'inFlightCount'): number {
-  return parts.reduce((sum, part) => sum + part[name], 0);
+function totalOf(parts: readonly UnsubscribedPart[]): DiscardCounts {
+  return sumOfDiscards(parts.flatMap(({ discards }) => discards));
 }

@@ -19,7 +19,8 @@ const WORDS: Readonly<Record<(typeof DISCARD_STATES)[number], string>> = {
 export function discardsText(counts: DiscardCounts): string {
   const states = DISCARD_STATES.filter((state) => counts[`${state}Count`] > 0);
   const parts = states.map((state) => `${counts[`${state}Count`]} ${WORDS[state]}`);
-  return `${plural(discardedCount(counts), 'message')}: ${parts.join(', ')}`;
+  const total = plural(discardedCount(counts), 'message');
+  return parts.length === 0 ? total : `${total}: ${parts.join(', ')}`;
 }
 
 export function discardsJson(counts: DiscardCounts): Readonly<Record<string, string>> {

@@ -31,8 +31,6 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
     '主题“{topic}”不允许读取。允许读取：mq-raft topic set {topic} --permission read+write',
   topicStillNamed:
     '消费者组“{group}”的消费者 {clientId} 仍订阅着主题“{topic}”。请先停止它或修改其订阅。',
-  unsubscribeOutdated:
-    '消费者组“{group}”现在会丢失主题“{topic}”的 {count} 条消息，多于已确认的数量。请重新生成计划。',
   groupPaused: '消费者组“{group}”已暂停。恢复消费：mq-raft group resume {group}',
   noSuchGroup:
     '消费者组“{group}”不存在。首次拉取时会自动创建，也可以执行：mq-raft group create {group}',

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { discardedCount, sumOfDiscards } from '../../protocol/requests/discards.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import type { Changes } from '../api.ts';
 import { countText } from '../format.ts';
@@ -30,7 +31,9 @@ export function Unsubscribe({
     if (isDryRun || answer === null) setPlan(answer);
     else onClose();
   };
-  const count = plan?.parts.reduce((sum, { messageCount }) => sum + messageCount, 0) ?? 0;
+  const count = discardedCount(
+    sumOfDiscards(plan?.parts.flatMap(({ discards }) => discards) ?? []),
+  );
   return (
     <Confirmation
       title={`${groupWords.unsubscribe}: ${group}`}

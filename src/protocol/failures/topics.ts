@@ -65,10 +65,6 @@ export const TOPICS = {
     'forbidden',
     'Consumer {clientId} of consumer group "{group}" still subscribes to topic "{topic}". Stop it or change its subscription first.',
   ],
-  unsubscribeOutdated: [
-    'forbidden',
-    'Consumer group "{group}" would now lose {count} messages of topic "{topic}", more than was confirmed. Make a new plan.',
-  ],
   groupPaused: [
     'forbidden',
     'Consumer group "{group}" is paused. Resume it with: mq-raft group resume {group}',

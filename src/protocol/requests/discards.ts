@@ -75,14 +75,12 @@ const plan = {
 export const confirmedPlan = (number: number) =>
   field(number, optional(message(plan)), { since: LEVEL_OF.plans });
 
-/**
- * What would be discarded with a topic, with a consumer group, or, if both are named, with its subscription. The asked
- * broker group asks the others.
- */
+/** What would be discarded with the consumer group, or else with the topic. The asked broker group asks the others. */
 export const discardPlan = defineRequest('discardPlan', 2070, {
   needs: ({ group, topic }) => [
-    ...(group === undefined ? [onTopic(topic ?? '', 'get', 'delete', 'update')] : []),
-    ...(group === undefined ? [] : [onGroup(group, 'get', 'delete', 'update')]),
+    group === undefined
+      ? onTopic(topic ?? '', 'get', 'delete', 'update')
+      : onGroup(group, 'get', 'delete'),
   ],
   since: LEVEL_OF.plans,
   fields: {

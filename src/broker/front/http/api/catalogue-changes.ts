@@ -21,7 +21,6 @@ import { type AnyChange, change, confirmedForm, idsForm } from './change.ts';
 import type { PageSources } from './page-sources.ts';
 
 const user = z.string();
-const count = z.int().min(0);
 const actions = z.array(z.enum(ACTIONS));
 const onResource = {
   resource: z.enum(RESOURCE_KINDS),
@@ -70,14 +69,7 @@ const FORMS = {
     topic: z.string(),
     isDryRun: z.boolean(),
     ids: idsForm,
-    confirmed: z.array(
-      z.object({
-        brokerGroup: z.string(),
-        messageCount: count,
-        inFlightCount: count,
-        storedCount: count,
-      }),
-    ),
+    confirmed: z.array(confirmedForm.unwrap()),
   }),
   groupPause: z.object({ group: z.string(), isPaused: z.boolean() }),
   userAdd: z.object({ user, isSuper: z.boolean() }),

@@ -14,6 +14,11 @@ import {
 import type { DerivedState, QueueUnit } from '../../../../store/state/derived-state.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 
+interface Source {
+  readonly groupId: string;
+  readonly state: DerivedState;
+}
+
 /** The group's unfinished messages before the offset. Their sum comes from the function that the account uses. */
 export function unfinishedBefore(
   state: DerivedState,
@@ -33,7 +38,7 @@ export function unfinishedBefore(
 
 /** @param ends by queue id */
 export function discardOf(
-  { groupId: brokerGroup, state }: { readonly groupId: string; readonly state: DerivedState },
+  { groupId: brokerGroup, state }: Source,
   { group, topic }: Pick<GroupQueue, 'group' | 'topic'>,
   ends: readonly QueueOffset[],
 ): Discard {
@@ -41,6 +46,29 @@ export function discardOf(
     unfinishedBefore(state, { group, topic, queueId }, end),
   );
   return { brokerGroup, topic, group, ...sumOfDiscards(counts) };
+}
+
+/**
+ * What a group loses when it leaves a topic. The topic goes on without it, so what is stored after the plan is no reason to
+ * refuse, and does not count.
+ */
+export function discardOfLeaving(
+  source: Source,
+  place: Pick<GroupQueue, 'group' | 'topic'>,
+  confirmed: readonly Discard[] = [],
+): Discard {
+  const [{ groupId, state }, { topic }] = [source, place];
+  const planned = confirmed.find((each) => each.brokerGroup === groupId && each.topic === topic);
+  const beforeOffset = planned?.beforeOffset ?? pastLastMessage(state, topic);
+  const ends = endsOf(state, topic, ({ physicalOffset }) => physicalOffset >= beforeOffset);
+  return { ...discardOf(source, place, ends), beforeOffset };
+}
+
+function pastLastMessage(state: DerivedState, topic: string): number {
+  return endsOf(state, topic, () => false).reduce((past: number, end, queueId) => {
+    const last = state.queueUnitBefore(topic, queueId, end);
+    return Math.max(past, last === null ? 0 : last.physicalOffset + 1);
+  }, 0);
 }
 
 /** For each queue of the topic, its first message that is kept. */

@@ -1,10 +1,12 @@
 /** Ends a consumer group's subscription to a topic, so that it has no lag there and retention no longer waits for it. */
 
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import type { Discard } from '../../../../protocol/requests/discards.ts';
 import type {
   GroupUnsubscribeRequest,
   UnsubscribedPart,
 } from '../../../../protocol/requests/unsubscribe.ts';
+import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { liteReaders } from '../../../../store/state/features/lite/lite-readers.ts';
 import {
   checkGroupName,
@@ -12,9 +14,11 @@ import {
   liteHomeOf,
   topicOfLiteHome,
 } from '../../../common/names.ts';
+import { discardOfLeaving, requireConfirmed } from '../../core/consume/discards.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { timeAndActor } from '../../core/leader/account-fields.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
+import { topicsConsumedBy } from '../../core/metadata/group-topics.ts';
 import { fenced, idsOf } from '../../core/metadata/item-ids.ts';
 import { mergeMembers, type Poller } from '../activity/merge-members.ts';
 import { askAllNodes } from '../activity/node-consumers.ts';
@@ -69,18 +73,22 @@ async function unsubscribe(
   if (member !== undefined)
     throw brokerError('topicStillNamed', { clientId: member.clientId, group, topic });
   // Nothing is awaited between the count and the proposal.
-  const part = partOf(context, group, topic);
-  if (part === null) return [];
+  const { state } = context;
+  const topics = [topic, liteHomeOf(topic)];
+  if (!isSubscribed(state, group, topic)) return [];
+  const consumed = topicsConsumedBy(state, group).filter((each) => topics.includes(each));
+  const count = (planned: readonly Discard[]) =>
+    consumed.map((each) => discardOfLeaving(context, { group, topic: each }, planned));
+  const part = { discards: count([]) };
   if (isDryRun) return [part];
-  const planned = confirmed.find(({ brokerGroup }) => brokerGroup === part.brokerGroup);
-  const countMax =
-    planned === undefined ? 0 : planned.messageCount + part.storedCount - planned.storedCount;
-  if (part.messageCount > countMax)
-    throw brokerError('unsubscribeOutdated', { count: part.messageCount, group, topic });
+  const planned = confirmed
+    .flatMap(({ discards }) => discards)
+    .filter((each) => each.brokerGroup === context.groupId);
+  requireConfirmed(count(planned), planned);
   await context.proposer.proposeCommand(term, {
     kind: 'groupLeave',
     group,
-    topics: [topic, liteHomeOf(topic)],
+    topics,
     withOffsets: true,
     isUnsubscribed: true,
     ...timeAndActor(context, actor),
@@ -88,27 +96,10 @@ async function unsubscribe(
   return [part];
 }
 
-/** @returns null if the consumer group does not read the topic here */
-function partOf(
-  { groupId, state }: GroupContext,
-  group: string,
-  parent: string,
-): UnsubscribedPart | null {
-  const part = { brokerGroup: groupId, messageCount: 0, inFlightCount: 0, storedCount: 0 };
-  let isSubscribed = state.rows(liteReaders).get({ topic: parent, group }) !== null;
-  for (const topic of [parent, liteHomeOf(parent)]) {
-    const isBroadcasting = state.pulling.isBroadcasting(group, topic);
-    const hasAccount =
-      state.tables.groupAccounts.get({ topicNumber: state.topicNumber(topic), group }) !== null;
-    isSubscribed ||= hasAccount || isBroadcasting !== null;
-    for (let queueId = 0; queueId < (state.topic(topic)?.queueCount ?? 0); queueId++) {
-      part.storedCount += state.queueRange(topic, queueId).next;
-      if (!hasAccount || isBroadcasting === true) continue;
-      const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
-      part.inFlightCount += deliveries.length;
-      part.messageCount +=
-        state.messageCount(topic, queueId, nextOffset) + deliveries.length + order.waitingCount;
-    }
-  }
-  return isSubscribed ? part : null;
+function isSubscribed(state: DerivedState, group: string, parent: string): boolean {
+  const reads = (topic: string): boolean =>
+    state.pulling.isBroadcasting(group, topic) !== null ||
+    state.tables.groupAccounts.get({ topicNumber: state.topicNumber(topic), group }) !== null;
+  const readsLite = state.rows(liteReaders).get({ topic: parent, group }) !== null;
+  return readsLite || [parent, liteHomeOf(parent)].some(reads);
 }

@@ -19,7 +19,12 @@ import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { checkGroupName, checkTopicName, liteHomeOf } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
-import { discardOf, endsOf, requireConfirmed } from '../../core/consume/discards.ts';
+import {
+  discardOf,
+  discardOfLeaving,
+  endsOf,
+  requireConfirmed,
+} from '../../core/consume/discards.ts';
 import { type GroupContext, otherBrokerGroups } from '../../core/context.ts';
 import type { ServeContext } from '../../core/leader/handlers.ts';
 import {
@@ -36,8 +41,8 @@ export async function planDiscards(
   { remainingMs, signal }: ServeContext,
 ): Promise<DiscardPlan> {
   const { group, isLocal, maxRetentionMs, topic } = question;
-  if (group !== undefined) checkGroupName(group);
-  if (group === undefined || topic !== undefined) checkTopicName(topic ?? '');
+  if (group === undefined) checkTopicName(topic ?? '');
+  else checkGroupName(group);
   const age = maxRetentionMs && {
     storedBeforeMs: Math.max(0, Math.floor(context.time.nowMs()) - maxRetentionMs),
   };
@@ -76,23 +81,18 @@ export async function requirePlanned(
 
 function* localDiscards(context: GroupContext, question: Question): Generator<Discard> {
   const { state } = context;
-  const { confirmed, group, topic } = question;
-  const named = topic === undefined ? null : [topic, liteHomeOf(topic)];
+  const { confirmed, group, topic = '' } = question;
   if (group === undefined) {
-    for (const each of named ?? []) yield* ofTopic(context, each, confirmed?.storedBeforeMs);
+    for (const each of [topic, liteHomeOf(topic)])
+      yield* ofTopic(context, each, confirmed?.storedBeforeMs);
     return;
   }
   if (state.group(group) === null) return;
-  const own = named === null ? ownTopicsOf(state, group) : [];
+  const own = ownTopicsOf(state, group);
   for (const each of own) yield* ofTopic(context, each);
-  const fixed = confirmed?.discards.filter(({ brokerGroup }) => brokerGroup === context.groupId);
-  const ends = new Map(fixed?.map((each) => [each.topic, each.beforeOffset]));
   for (const each of topicsConsumedBy(state, group)) {
-    if (own.includes(each) || named?.includes(each) === false) continue;
-    // The topic goes on without the group. What it stores after the plan is no reason to refuse.
-    const beforeOffset = ends.get(each) ?? pastLastMessage(context, each);
-    const kept = endsOf(state, each, ({ physicalOffset }) => physicalOffset >= beforeOffset);
-    yield { ...discardOf(context, { group, topic: each }, kept), beforeOffset };
+    if (!own.includes(each))
+      yield discardOfLeaving(context, { group, topic: each }, confirmed?.discards);
   }
 }
 
@@ -116,11 +116,4 @@ function* ofTopic(
   const heldCount = kinds.reduce((sum, kind) => sum + state.holds.count(topic, kind), 0);
   const waitingCount = unreadCountOf(state.tables, found);
   yield { brokerGroup, topic, group: '', ...NO_DISCARDS, waitingCount, heldCount };
-}
-
-function pastLastMessage({ state }: GroupContext, topic: string): number {
-  return endsOf(state, topic, () => false).reduce((past: number, end, queueId) => {
-    const last = state.queueUnitBefore(topic, queueId, end);
-    return Math.max(past, last === null ? 0 : last.physicalOffset + 1);
-  }, 0);
 }
