@@ -158,6 +158,8 @@ tests:
         values: "1000000x600"
       - series: mqraft_namesrv_refusing{instance="n1"}
         values: "1x600"
+      - series: mqraft_stranded_members{instance="n1"}
+        values: "1x600"
       - series: mqraft_namesrv_contested{instance="n1"}
         values: "0x600"
       - series: mqraft_site_second_missing{instance="n1"}
@@ -177,6 +179,11 @@ tests:
       - series: mqraft_limit_max{instance="n1",setting="topics-max"}
         values: "100x600"
     alert_rule_test:
+      - eval_time: 5m
+        alertname: MqRaftStrandedEntries
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1 }
+            exp_annotations: { summary: The broker group of n1 lacks committed entries that one member has }
       - eval_time: 5m
         alertname: MqRaftSecondSiteMissing
         exp_alerts:

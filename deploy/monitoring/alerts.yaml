@@ -215,6 +215,11 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: Another group has the broker name of {{ $labels.instance }}
+      - alert: MqRaftStrandedEntries
+        expr: mqraft_stranded_members > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The broker group of {{ $labels.instance }} lacks committed entries that one member has
       - alert: MqRaftStillPaused
         expr: mqraft_deletion_paused + mqraft_timers_paused > 0
         for: 1h

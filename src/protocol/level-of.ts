@@ -101,6 +101,8 @@ export const LEVEL_OF = {
   deviceClient: 7,
   /** Retention keeps what consumer groups are owed, and carries a small remainder forward (ADR-35). */
   keepOwed: 7,
+  /** The log says which members have committed entries that their broker group lacks. */
+  strandedMembers: 7,
   /** An operator can end a consumer group's subscription to one topic. */
   unsubscribe: 7,
   /** A change that discards messages carries its confirmed plan, and a skip never moves a consumer group back (ADR-36). */

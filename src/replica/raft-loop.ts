@@ -40,6 +40,7 @@ import type { Proposals } from './proposals.ts';
 import type { ReplicaParts } from './replica-options.ts';
 import { SnapshotCoordinator } from './snapshot/snapshot-coordinator.ts';
 import { StateRebuilder } from './snapshot/state-rebuilder.ts';
+import { Stranding } from './stranding.ts';
 import { ReplicaYielding } from './yielding.ts';
 
 /** An input waiting for its step. */
@@ -84,6 +85,7 @@ export class RaftLoop {
   readonly packScheduler: PackScheduler;
   readonly building: Building;
   readonly copyGuard: CopyGuard;
+  readonly stranding: Stranding;
   /** null: this replica has no snapshots, and its log is never compacted. */
   readonly snapshots: SnapshotCoordinator | null;
   /** The highest commit index that a leader has announced; for progress reports only. */
@@ -116,6 +118,7 @@ export class RaftLoop {
       linkOf: (peer) => transport.linkOf(peer),
       trust: options.replica.trust,
     });
+    this.stranding = new Stranding(core, options.replica.strandingNote);
     const yielding = new ReplicaYielding(core, options.replica);
     this.#rebuilder = this.#createRebuilder(yielding);
     this.snapshots = this.#createSnapshotCoordinator();
@@ -405,7 +408,7 @@ export class RaftLoop {
 
   #isAcceptable(from: NodeId, message: Message, { received }: CycleBytes): boolean {
     const { onEvent } = this.#options.replica;
-    if (!this.copyGuard.admits(message)) return false;
+    if (!this.stranding.admits(message) || !this.copyGuard.admits(message)) return false;
     if (message.kind === 'installSnapshot') {
       if (this.snapshots?.accepts(message) === true) return true;
       // The snapshot was staged by an earlier process, or not at all: the leader will offer it again.
@@ -416,6 +419,7 @@ export class RaftLoop {
     if (message.kind !== 'appendRequest' || first === undefined) return true;
     if (this.#continuesOurLog(message.prev, first)) return true;
     onEvent({ kind: 'chainBroken', from, index: first.desc.index });
+    this.stranding.onChainBroken(message, message.prev);
     return false;
   }
 

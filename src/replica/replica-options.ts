@@ -27,6 +27,7 @@ import type { SnapshotEvent } from './snapshot/snapshot-event.ts';
 import type { SnapshotAnswers } from './snapshot/snapshot-port.ts';
 import type { SnapshotMetrics } from './snapshot/snapshot-status.ts';
 import type { SnapshotService } from './snapshot/snapshot-taker.ts';
+import type { StrandingNote } from './stranding.ts';
 import type { TickDelays } from './tick-delays.ts';
 import type { MustYield } from './yielding.ts';
 
@@ -55,6 +56,8 @@ export interface ReplicaOptions {
   readonly repairClient?: RepairClient;
   /** Default: the directory is no copy. */
   readonly trust?: DirectoryTrust;
+  /** Default: a stranded node forgets that at a restart. */
+  readonly strandingNote?: StrandingNote;
   /** Default: long work never gives way to other brokers. */
   readonly mustYield?: MustYield;
   readonly clock: Clock;

@@ -19,7 +19,7 @@ export interface StatusSources {
   readonly install: InstallStatus | null;
   readonly linkOf: (peer: NodeId) => PeerLink;
   readonly isRemoved: boolean;
-  readonly loop: Pick<RaftLoop, 'building' | 'copyGuard'>;
+  readonly loop: Pick<RaftLoop, 'building' | 'copyGuard' | 'stranding'>;
 }
 
 export function replicaStatus(sources: StatusSources): ReplicaStatus {
@@ -50,6 +50,7 @@ export function replicaStatus(sources: StatusSources): ReplicaStatus {
     install,
     ...(loop.building.isOwn && { isBuilding: true }),
     ...(awaitedVoters.length > 0 && { awaitedVoters }),
+    ...(loop.stranding.isStranded && { isStranded: true }),
     membership,
     isMembershipCommitted: membership.index <= core.commitIndex,
     transferTo: core.transferTo,

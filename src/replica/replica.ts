@@ -152,6 +152,8 @@ export interface ReplicaStatus {
   readonly isBuilding?: true;
   /** The directory is a copy, and the node does not vote before it has met these voters or caught up (copy-guard.ts). */
   readonly awaitedVoters?: readonly NodeId[];
+  /** The node has committed entries that its group lacks, and takes no part in it (stranding.ts). */
+  readonly isStranded?: true;
   readonly peers: readonly PeerStatus[];
   /** Members that refuse this node. It exits if they are a majority (peers/peer-refusals.ts). */
   readonly refusedBy: readonly PeerRefusalStatus[];

@@ -333,3 +333,14 @@ test('a copy of a sole voter leads, and one beside an idle leader is trusted wit
     await group.stopAll();
   }
 });
+
+test('a node whose committed entries the group lacks after a rollback keeps its log, and goes on running', async () => {
+  const { group, holder } = await afterLeaderImage(false);
+  await send(group, 1);
+  const { entries } = imageOf(group, holder);
+  const { replica } = await group.start(holder);
+  await group.until('it is stranded', () => replica.status().isStranded === true);
+  await send(group, 5);
+  assert.deepEqual(imageOf(group, holder).entries, entries);
+  await group.stopAll();
+});

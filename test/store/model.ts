@@ -187,6 +187,7 @@ export class Model {
       case 'spanRelease':
       case 'spanReset':
       case 'termRunsPut':
+      case 'strandedPut':
       case 'resendAdvance':
       case 'nameInherit':
       case 'placementPut':

@@ -1,6 +1,6 @@
 /** Any command of `site reconcile`, for the tests of the codec. */
 import fc from 'fast-check';
-import { LogIndex, PhysicalOffset, Term } from '../../src/base/units.ts';
+import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 
 /** As decoders make them. */
 const PLAIN = { noNullPrototype: true } as const;
@@ -19,6 +19,15 @@ const aTermRun = fc.record(
 );
 
 export const aReconcileCommand = fc.oneof(
+  fc.record(
+    {
+      kind: fc.constant('strandedPut' as const),
+      nodeId: fc.constant(NodeId('n3')),
+      directory: fc.string(),
+      isSettled: fc.boolean(),
+    },
+    PLAIN,
+  ),
   fc.record({ kind: fc.constant('termRunsPut' as const), runs: fc.array(aTermRun) }, PLAIN),
   fc.record(
     {

@@ -375,8 +375,11 @@ class Link {
     // Without a classic port a node is in no route, and the command line still finds it.
     const isAvoided =
       isUnlisted(replica) || replica.awaitsMigration() || this.#options.freshness?.isStale === true;
-    const classic = isAvoided ? null : (this.#options.classic ?? null);
-    const isWaiting = this.#options.awaitsCatalogue?.() ?? false;
+    const classic =
+      isAvoided || replica.status().isStranded ? null : (this.#options.classic ?? null);
+    // The topics of a stranded node are those of another log.
+    const { isStranded = false } = replica.status();
+    const isWaiting = isStranded || (this.#options.awaitsCatalogue?.() ?? false);
     const topics = isWaiting ? [] : replica.state.topics();
     const leadership = replica.leadership();
     const said = this.#unregistration();
@@ -396,7 +399,7 @@ class Link {
       ...(revoked.length > 0 && { revoked }),
       addresses,
       topics: topics.map(({ topic }) => topic),
-      topicsVersion: replica.state.appliedIndex,
+      topicsVersion: isStranded ? 0 : replica.state.appliedIndex,
       ...(classic !== null && {
         classic: {
           ...classic,

@@ -112,6 +112,7 @@ const ALLOWANCE_FLAGS: Readonly<Record<Allowance, string>> = {
   planned: '--planned',
   slowDisk: '--allow-slow-disk',
   lessSurvival: '--allow lessSurvival',
+  lostEntries: '--allow lostEntries',
 };
 
 export function flagOfAllowance(allowance: Allowance): string {

@@ -148,12 +148,15 @@ export function checkLines(check: Finding, columns: number, paint: Paint): strin
   const title = `  ${paint(word.padEnd(6), style[verdict])}  ${paint(about, 'bold')}`;
   const facts: (readonly [string, string])[] = [['seen', observed]];
   if (limit !== '') facts.push(['must be', limit]);
-  if (remedy !== '' && verdict !== 'ok') facts.push(['to do', remedy]);
+  // A complete command gets a line of its own and is not wrapped, so that it can be pasted.
+  const [, advice = remedy, command] = /^(.*:) (mq-raft .* --endpoints \S+)$/.exec(remedy) ?? [];
+  if (remedy !== '' && verdict !== 'ok') facts.push(['to do', advice]);
   return [
     title,
     ...facts.flatMap(([label, text]) =>
       labelled(`    ${label}`, printable(text), LABEL_AT, columns),
     ),
+    ...(command === undefined ? [] : [' '.repeat(LABEL_AT) + printable(command)]),
   ];
 }
 

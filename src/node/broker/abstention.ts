@@ -4,10 +4,14 @@ import { shellWord } from '../../base/shell-word.ts';
 import type { ReplicaStatus } from '../../replica/replica.ts';
 import { LogPaths } from '../../store/log/segments/log-paths.ts';
 
+export const STRANDED_ADVICE =
+  'This node has committed entries that its broker group lacks, and takes no part in the group. Keep its directory, and run: mq-raft check';
+
 export function abstentionOf(
-  { awaitedVoters }: ReplicaStatus,
+  { awaitedVoters, isStranded }: ReplicaStatus,
   directory: string,
 ): string | undefined {
+  if (isStranded) return STRANDED_ADVICE;
   return awaitedVoters && copyAdvice(directory, awaitedVoters.join(', '));
 }
 

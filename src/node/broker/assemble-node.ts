@@ -10,6 +10,7 @@ import { type RunningRegistration, startRegistration } from '../../broker/cluste
 import { NO_BROKER_GROUPS } from '../../broker/common/broker-groups.ts';
 import { Front } from '../../broker/front/front.ts';
 import { QuotaGate } from '../../broker/front/quota-gate.ts';
+import { strandedOf } from '../../broker/group/admin/view/stranded.ts';
 import type { Broker, BrokerOptions as GroupOptions } from '../../broker/group/broker.ts';
 import { GroupNodes } from '../../broker/group/core/leader/group-nodes.ts';
 import { discoverWithSecret } from '../../io/node/oidc/discover-provider.ts';
@@ -42,6 +43,7 @@ export function assembleNode(ports: NodePorts) {
   const report = () => ({
     ...ports.machine.integrity.report(),
     nameConflict: nameConflict(),
+    strandedCount: strandedOf(replica).length,
     abstention: abstentionOf(replica.status(), options.directory),
     exposure: exposureOf(options, security),
     security: security.report(),

@@ -64,6 +64,7 @@ import { CopyMark } from './storage/copy-mark.ts';
 import { type DiskCare, startDiskCare } from './storage/disk-health.ts';
 import { requireNoDivergence } from './storage/divergence-note.ts';
 import { repairFirst } from './storage/repair-stage.ts';
+import { openStrandedNote } from './storage/stranded-note.ts';
 import { markIfSuperseded, requireNotSuperseded } from './storage/superseded-note.ts';
 
 interface Tools {
@@ -251,6 +252,7 @@ async function startReplicaOf(
     members: options.members,
     addresses: options.advertised,
     ...parts,
+    strandingNote: await openStrandedNote(new NodeDisk(), directory, logger),
     state,
     snapshots: {
       files,

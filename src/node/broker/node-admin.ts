@@ -1,5 +1,6 @@
 /** Wires the administration service to the node's ports. */
 
+import { resolve } from 'node:path';
 import type { BrokerGroups } from '../../broker/common/broker-groups.ts';
 import { Admin } from '../../broker/group/admin/admin.ts';
 import type { NodeFacts, NodeTasks } from '../../broker/group/admin/admin-ports.ts';
@@ -37,6 +38,7 @@ export function startAdmin(
     version: VERSION,
     zone: location.zone ?? '',
     region: location.region,
+    directory: resolve(options.directory),
     scrubFinishedAtMs: integrity.report().scrub?.lastFinishedAtMs ?? null,
     // Unrepaired damage. While there is any, no other member may leave.
     repair: integrity.report().repair?.damage ?? '',

@@ -7,7 +7,13 @@ export function writeHistory(
   text: MetricsText,
   paused: readonly Pause[],
   conflict: NameConflict | undefined,
+  strandedCount: number,
 ): void {
+  text.gauge(
+    'mqraft_stranded_members',
+    'Members with committed entries that their broker group lacks, until mq-raft site reconcile has stored them again.',
+    strandedCount,
+  );
   text.gauge(
     'mqraft_namesrv_refusing',
     'Name servers that refuse this broker group, because another history has its name.',

@@ -108,7 +108,8 @@ export class NodeMetrics {
     writeTasks(text, integrity.tasks ?? [], false);
     writeSites(text, status);
     writeArchive(text, this.#sources.archive?.lag() ?? null);
-    writeHistory(text, this.#replica.state.admin.paused, integrity.nameConflict);
+    const strandedCount = Math.max(integrity.strandedCount ?? 0, status.isStranded ? 1 : 0);
+    writeHistory(text, this.#replica.state.admin.paused, integrity.nameConflict, strandedCount);
     const { counters, messaging } = this.#sources;
     writeMessages(text, counters, this.#replica);
     writeTransactions(text, counters, this.#replica);

@@ -56,6 +56,11 @@ export const healthZh: Readonly<Record<keyof typeof HEALTH, string>> = {
   milliseconds: '{ms} 毫秒',
   useNtp: '请用 NTP 校准其时钟（docs/failure-modes.md）',
   notMeasured: '<what>：尚未测量',
+  isStranded: '{nodeId} 有 Broker 组缺少的已提交条目，因为另一个投票成员的磁盘被回滚过',
+  needsAllCommitted: 'Broker 组拥有全部已提交的条目',
+  reconcileStranded:
+    '请保留其目录（如果目录已丢失，可用 --allow lostEntries 放弃这些消息），并在 {nodeId} 所在的机器上运行：{command}',
+  reconcileFirst: '请先重新存入丢失的消息，再变更成员',
   needsOneClusterId: '每个 Broker 名称只对应一份历史',
   stopObsoleteGroup:
     '请停止过时的组，或为它配置单独的 NameServer；可在 NameServer 上用 serve-only 选择（docs/operations/backup.md）',

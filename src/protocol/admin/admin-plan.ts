@@ -218,7 +218,8 @@ export function sentenceFields(said: Worded) {
  * `evenVoters`: an even number of voters. `belowThree`: fewer than three. `lessTolerance`: fewer failures
  * survived afterwards than before. `planned`: replace a member that works. `slowDisk`: a voter whose disk is
  * slow, which slows down every write that waits for it; not one whose writes do not end.
- * `lessSurvival`: voters that do not survive what the group has declared.
+ * `lessSurvival`: voters that do not survive what the group has declared. `lostEntries`: remove a member whose
+ * committed entries the group lacks.
  */
 export const ALLOWANCES = [
   'evenVoters',
@@ -227,6 +228,7 @@ export const ALLOWANCES = [
   'planned',
   'slowDisk',
   'lessSurvival',
+  'lostEntries',
 ] as const;
 export type Allowance = (typeof ALLOWANCES)[number];
 

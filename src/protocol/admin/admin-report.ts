@@ -163,6 +163,11 @@ export const nodeHealth = {
   security: field(35, optional(message(securityReport))),
   /** The same field as `nameConflict` in a node's status. */
   nameConflict: field(40, optional(message(nameConflict))),
+  /** The term of the entry at `appliedIndex`, and the data directory. Absent before 0.7.0. */
+  appliedTerm: field(41, optional(term)),
+  directory: field(42, optional(text)),
+  /** The node has found that its group lacks entries that it knows to be committed. */
+  isStranded: field(43, optional(flag)),
   /** The node's configured region; absent if none is set. */
   region: field(50, optional(text)),
   /** The node's values of the settings that the cluster has not recorded. */

@@ -55,6 +55,12 @@ export const HEALTH = {
   milliseconds: '{ms} ms',
   useNtp: 'let NTP set its clock (docs/failure-modes.md)',
   notMeasured: '<what>: not measured yet',
+  isStranded:
+    '{nodeId} has committed entries that the broker group lacks, because the disk of another voter was rolled back',
+  needsAllCommitted: 'the broker group has every committed entry',
+  reconcileStranded:
+    'keep its directory (if that is gone, --allow lostEntries gives the messages up), and run on the machine of {nodeId}: {command}',
+  reconcileFirst: 'store the lost messages again before you change any member',
   needsOneClusterId: 'one history for each broker name',
   stopObsoleteGroup:
     'stop the obsolete broker group, or give it name servers of its own; choose with serve-only on the name servers (docs/operations/backup.md)',

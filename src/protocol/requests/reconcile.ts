@@ -8,6 +8,7 @@ import {
   flag,
   list,
   logIndex,
+  message,
   physicalOffset,
   text,
   u32List,
@@ -57,6 +58,16 @@ export const termHistory = defineRequest('termHistory', 1095, {
     runs: field(3, list(termRun)),
     /** The broker group was declared lost, so nothing of its log is kept. */
     isLost: field(4, optional(flag)),
+    /** The members with committed entries that the group lacks, and the newest terms of its log. Absent if there never was one. */
+    stranded: field(
+      5,
+      optional(
+        message({
+          members: field(1, list({ nodeId: field(1, text), isSettled: field(2, flag) })),
+          runs: field(2, list(termRun)),
+        }),
+      ),
+    ),
   }),
   routeBy: 'namedGroup',
 });
@@ -132,7 +143,12 @@ export const lostReconciled = defineRequest('lostReconciled', 2084, {
   needs: 'operator',
   since: LEVEL_OF.lostGroups,
   /** `isAll`: the operator gives up the rest. */
-  fields: { incarnations: field(1, u32List), isAll: field(2, flag) },
+  fields: {
+    incarnations: field(1, u32List),
+    isAll: field(2, flag),
+    /** The same for the logs of these stranded members. */
+    nodeIds: field(3, optional(listOf(text)), { since: LEVEL_OF.strandedMembers }),
+  },
   answer: answer('lostReconciled', 2084, {}),
   routeBy: 'namedGroup',
 });

@@ -206,7 +206,7 @@ type NotAboutQueued = Listed<`
   importAdvance inboundAdvance keepDefaultPut liteBegin liteForget liteMove liteSubscribe nameInherit
   orderBegin originalNote placementPut popModePut priorityBegin pullSwitch queueAdopt queueLock queueReset
   queueSeal quotaPut readerPut resendAdvance retirementPut sentBack settingPut spanRelease spanReset
-  standbyMarksPut subscriptionPut termRunsPut topicDelete topicExpiryPut topicKeepPut topicLeave
+  standbyMarksPut subscriptionPut strandedPut termRunsPut topicDelete topicExpiryPut topicKeepPut topicLeave
   topicMaxRetentionPut topicMoveEnd topicMovePut topicPut topicRetentionPut topicTypesPut userDelete userPut
   userSecretPut userSecretReseal userSecretRotate
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut

@@ -17,7 +17,7 @@ async function aGroup(owner: Owner, options: Parameters<typeof TestCluster.start
   const cwd = aWorkingDirectory(owner);
   const run = async (...words: readonly string[]) => {
     const { code, stdout, stderr } = await mqRaft(owner, cwd, ...words);
-    return { code, text: (stdout + stderr).replace(/\s+/g, ' ') };
+    return { code, stdout, text: (stdout + stderr).replace(/\s+/g, ' ') };
   };
   const at = (nodeId: string, ...words: readonly string[]) =>
     run(...words, '--endpoints', cluster.node(nodeId).raft);
@@ -45,7 +45,9 @@ async function afterTheCopy(owner: Owner) {
   const sent = await at(copied, 'send', TOPIC, 'paid', '--count', String(COUNT));
   equal(sent.code, 0, sent.text);
   await cluster.converged([copied, holder]);
-  await Promise.all([cluster.kill(copied), cluster.kill(holder)]);
+  await cluster.kill(copied);
+  // A kill could come before the node has saved that its last entry is committed (docs/failure-modes.md, known gaps).
+  await cluster.kill(holder, 'SIGTERM');
   rmSync(directory, { recursive: true });
   renameSync(`${directory}-copy`, directory);
   await Promise.all([cluster.startNode(copied), cluster.startNode(behind)]);
@@ -118,5 +120,44 @@ test(
         ['n1'],
       );
       ok(second.cluster.isRunning('m1'));
+    }),
+);
+
+test(
+  'after a rollback the node with the messages is kept, and the printed command stores them again',
+  OPTIONS,
+  () =>
+    owning(async (owner) => {
+      const { cluster, at, run, copied, holder, mark } = await afterTheCopy(owner);
+      // A wrong confirmation makes the copy what a rolled-back disk is: nothing tells it from the original.
+      rmSync(mark);
+      await cluster.leader();
+      equal((await at(copied, 'send', TOPIC, 'later')).code, 0);
+      await cluster.startNode(holder);
+      const alerts = (count: number) =>
+        waitFor(`${count} stranded`, async () =>
+          (await cluster.metrics(copied))?.get('mqraft_stranded_members') === count ? true : null,
+        );
+      await alerts(1);
+      await cluster.kill(holder);
+      const replace = ['member', 'replace', holder, 'n4', '--addr', '127.0.0.1:1', '--dry-run'];
+      for (const words of [replace, ['member', 'remove', holder, '--force-below-3', '--yes']])
+        match(
+          (await at(copied, ...words)).text,
+          /has committed entries that the broker group lacks/,
+        );
+      await cluster.startNode(holder);
+      const [, command] = /^ +mq-raft (.*)$/m.exec((await at(copied, 'check')).stdout) ?? [];
+      for (let round = 0; round < 2; round++) {
+        const { code, text } = await run(...command!.split(' '));
+        equal(code, 0, text);
+        match(text, new RegExp(`lost: ${COUNT} messages.*The list is complete`));
+      }
+      await alerts(0);
+      const replaced = await at(copied, ...replace);
+      equal(replaced.code, 0, replaced.text);
+      await cluster.kill(holder);
+      cluster.dropNode(holder);
+      equal((await readWholeTopic(cluster, TOPIC)).length, COUNT + 1);
     }),
 );

@@ -35,6 +35,7 @@ export interface NodeFacts {
   /** The `zone` setting; empty if unset. */
   readonly zone: string;
   readonly region?: string | undefined;
+  readonly directory?: string;
   readonly uptimeMs: number;
   readonly loopDelayMsP99: number | null;
   readonly swapUsedBytes: number | null;

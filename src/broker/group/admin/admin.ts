@@ -50,6 +50,7 @@ import { keepLocations } from './reconcilers/location-reconciler.ts';
 import { Migration } from './reconcilers/migration.ts';
 import { keepRequirement } from './reconcilers/requirement-reconciler.ts';
 import { keepLeadersSpread } from './reconcilers/spread-reconciler.ts';
+import { recordStranded } from './reconcilers/stranded-reconciler.ts';
 import { SettingsRecorder } from './settings/settings-recorder.ts';
 import { CatchupMeter } from './view/catchup-meter.ts';
 import { GroupObserver } from './view/group-observer.ts';
@@ -77,6 +78,7 @@ export class Admin {
   readonly #features: FeatureReconciler;
   readonly #requirement: LeaderTimer;
   readonly #locations: LeaderTimer;
+  readonly #stranded: LeaderTimer;
   readonly #leaderZones: LeaderZoneReconciler;
   readonly #spread: LeaderTimer | undefined;
   readonly #certificates: LeaderTimer | null;
@@ -121,6 +123,7 @@ export class Admin {
     this.#questions = questionHandlers(options, { observer, meter, joins, time });
     this.#drain = keepDrainedFromLeading(replica, clock, observer);
     this.#locations = keepLocations({ replica, clock, observer, log });
+    this.#stranded = recordStranded({ replica, clock, observer, proposer });
     this.#leaderZones = new LeaderZoneReconciler({ replica, clock, observer, log });
     const { brokerGroups } = options;
     const transfer = async (to: NodeId): Promise<void> => {
@@ -177,6 +180,7 @@ export class Admin {
     this.#features.close();
     this.#requirement.close();
     this.#locations.close();
+    this.#stranded.close();
     this.#leaderZones.close();
     this.#spread?.close();
     this.#certificates?.close();

@@ -28,7 +28,7 @@ import {
   settledChecks,
   silenceOf,
 } from './plan/check-builder.ts';
-import { twoCopiesCheck } from './plan/copy-checks.ts';
+import { strandedChecks, twoCopiesCheck } from './plan/copy-checks.ts';
 import { keyCheck } from './plan/key-check.ts';
 import { type LeaderClock, nodeChecks, skewCheck } from './plan/node-checks.ts';
 import { arithmeticOf, arithmeticPhrase } from './plan/quorum-arithmetic.ts';
@@ -73,6 +73,10 @@ export function examine(
     .map(({ nodeId }) => nodeId);
   const present = view.membership.members.filter(({ nodeId }) => !awaited.includes(nodeId));
   const checks = [
+    ...strandedChecks(
+      view,
+      view.members.map(({ nodeId }) => nodeId),
+    ),
     marginCheck(view),
     ...settledChecks(view, true),
     twoCopiesCheck(view),
@@ -119,7 +123,9 @@ function marginCheck(view: GroupView): Check {
   return checkOf('quorumMargin', verdict, {
     observed: joined('clauses', [...sets.map(arithmeticPhrase), ...building]),
     limit: worded('needsQuorumMargin'),
-    remedy: worded(isAllUp ? 'waitForIndexes' : 'restoreVoters'),
+    remedy: worded(
+      isAllUp ? 'waitForIndexes' : view.stranded?.length ? 'reconcileFirst' : 'restoreVoters',
+    ),
   });
 }
 

@@ -124,3 +124,6 @@ export const SPREADING = {
   /** The newest lines of the audit trail that are searched for such moves and changes. */
   eventsReadCount: 100,
 } as const;
+
+/** How often the leader asks members that do not follow it whether they are stranded. */
+export const STRANDED_POLL_MS = 2_000;

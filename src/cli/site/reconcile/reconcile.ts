@@ -10,6 +10,7 @@ import { viewStore } from '../../../store/offline/inspect/store-view.ts';
 import { LastState } from '../../../store/offline/reconcile/last-state.ts';
 import { lostBranchesOf, missingVotersOf } from '../../../store/offline/reconcile/lost-branches.ts';
 import { type OldLog, readOldLog } from '../../../store/offline/reconcile/old-log.ts';
+import { strandedHistoryOf } from '../../../store/offline/reconcile/stranded-history.ts';
 import {
   NotReconcilable,
   SurvivingHistory,
@@ -56,6 +57,7 @@ export const reconcileVerb: Verb = {
     'list the messages lost in a site failover or with a broker group, from old directories',
   help: `The directories are only read. Give all that you have, of all broker groups.
 --resend stores each message once, however often you run it.
+It also takes the directory of a member that \`mq-raft check\` names after a rolled-back disk.
 
 Examples:
   mq-raft site reconcile /mnt/old/n1 /mnt/old/n2 --export lost.jsonl
@@ -89,8 +91,12 @@ async function reconcile(
 ): Promise<CliExit> {
   const { environment, output, print } = invocation;
   const stores: StoreDirectory[] = [];
-  for (const name of names) stores.push(await openStoreDirectory(invocation, name, false, STOP));
-  const directories = stores.map(({ directory }) => directory);
+  const directories: string[] = [];
+  // A stranded member may run, because its log no longer changes. `compare` opens all others again.
+  for (const name of names)
+    directories.push(
+      (await openStoreDirectory({ ...invocation, note: () => {} }, name, true)).directory,
+    );
   checkExportPath(options.export, directories);
   // A resend changes the states in the list, so its export can never equal an existing file.
   if (options.resend) await requireNoExport(environment.stores.disk, options);
@@ -108,14 +114,7 @@ async function reconcile(
     for (const { stillUnused } of stores) await stillUnused();
   };
   try {
-    const heirs = await heirsOf(invocation);
-    for (const [brokerGroup, own] of await byBrokerGroup(invocation, directories, heirs)) {
-      const heir = heirs.get(brokerGroup);
-      const history = await historyOf(invocation, brokerGroup, heir);
-      const logs: OldLog[] = [];
-      for (const directory of own) logs.push(await read(invocation, directory, history));
-      comparisons.push({ history, asked: heir ?? brokerGroup, logs, tally: new Tally() });
-    }
+    comparisons.push(...(await compare(invocation, directories, stores)));
     await requireUnused();
     await exporting(invocation, options, async (add) => {
       for (const comparison of comparisons) {
@@ -145,6 +144,33 @@ async function reconcile(
     invocation.note('Add --resend to store the missing messages.');
   if (options.resend && some(({ states }) => states.refused > 0)) return CLI_EXIT.failure;
   return some(({ unreadableCount }) => unreadableCount > 0) ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
+}
+
+/** @param stores receives the directories that no process may use */
+async function compare(
+  invocation: Invocation,
+  directories: readonly string[],
+  stores: StoreDirectory[],
+): Promise<readonly Comparison[]> {
+  const comparisons: Comparison[] = [];
+  const heirs = await heirsOf(invocation);
+  // The name is empty for nodes that were given by address.
+  const isByAddress = (await invocation.client().directory.names()).includes('');
+  for (const [brokerGroup, own] of await byBrokerGroup(invocation, directories, heirs)) {
+    const heir = heirs.get(brokerGroup);
+    const asked = isByAddress ? '' : (heir ?? brokerGroup);
+    const history = await historyOf(
+      invocation,
+      { asked, brokerGroup, isLost: heir !== undefined },
+      own,
+    );
+    for (const directory of history.unsettled ? [] : own)
+      stores.push(await openStoreDirectory(invocation, directory, false, STOP));
+    const logs: OldLog[] = [];
+    for (const directory of own) logs.push(await read(invocation, directory, history));
+    comparisons.push({ history, asked, logs, tally: new Tally() });
+  }
+  return comparisons;
 }
 
 /** The broker groups that were declared lost, each with its heir. */
@@ -231,14 +257,22 @@ function takenExport(path: string, why: string): CliError {
 
 async function historyOf(
   invocation: Invocation,
-  brokerGroup: string,
-  heir: string | undefined,
+  {
+    asked,
+    brokerGroup,
+    isLost,
+  }: { readonly asked: string; readonly brokerGroup: string; readonly isLost: boolean },
+  directories: readonly string[],
 ): Promise<SurvivingHistory> {
-  const request = { kind: 'termHistory', ...(heir && { lostGroup: brokerGroup }) } as const;
-  const answer = await invocation
-    .client()
-    .askGroup(heir ?? brokerGroup, request, callOptionsOf(invocation));
-  const history = new SurvivingHistory(answer);
+  const request = { kind: 'termHistory', ...(isLost && { lostGroup: brokerGroup }) } as const;
+  const answer = await invocation.client().askGroup(asked, request, callOptionsOf(invocation));
+  const { environment, signal } = invocation;
+  const surveys = directories.map((directory) => ({
+    disk: environment.stores.disk,
+    directory,
+    signal,
+  }));
+  const history = (await strandedHistoryOf(answer, surveys)) ?? new SurvivingHistory(answer);
   if (history.incarnation > 0) return history;
   throw refusal(`broker group ${brokerGroup} of ${history.clusterId} has never failed over`);
 }
@@ -305,10 +339,13 @@ async function list(
     });
   }
   await run();
-  if (!options.resend || !isComplete || tally.states.refused > 0 || history.isLost) return;
-  const incarnations = [...new Set(logs.map(({ last }) => incarnationOf(last.term)))];
-  const done = { kind: 'lostReconciled', incarnations, isAll: false } as const;
-  await client.askGroup(asked, done, callOptions);
+  // Each stranded member is settled by itself, because their directories are on different machines.
+  const isWhole = history.unsettled ? tally.unreadableCount === 0 : isComplete;
+  if (!options.resend || !isWhole || tally.states.refused > 0 || history.isLost) return;
+  const done = history.unsettled
+    ? { incarnations: [], nodeIds: logs.map(({ nodeId }) => nodeId) }
+    : { incarnations: [...new Set(logs.map(({ last }) => incarnationOf(last.term)))] };
+  await client.askGroup(asked, { kind: 'lostReconciled', isAll: false, ...done }, callOptions);
 }
 
 /** @param work receives null without --export */

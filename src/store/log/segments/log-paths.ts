@@ -38,6 +38,10 @@ export class LogPaths {
   get superseded(): string {
     return `${this.directory}/SUPERSEDED`;
   }
+  /** Exists once the node has found that its group lacks entries that it knows to be committed. */
+  get stranded(): string {
+    return `${this.directory}/STRANDED`;
+  }
   /** Holds its own inode number and birth time, which a copy does not keep. */
   get inode(): string {
     return `${this.directory}/inode`;

@@ -2,7 +2,7 @@
  * Joins the evidence of several old directories. The best log is the main branch; the others fill in what it cannot read
  * and add proofs of commitment. What only a worse log has is a branch of its own, unless it lost against a committed entry.
  */
-import { LogIndex, type NodeId } from '../../../base/units.ts';
+import { LogIndex, NodeId } from '../../../base/units.ts';
 import { incarnationOf } from '../../../raft/incarnation.ts';
 import type { EntryRange } from '../disaster-recovery/entry-marks.ts';
 import { agreedIndexOf, conflictOf, type EntryRun, within } from './entry-runs.ts';
@@ -76,6 +76,7 @@ export function missingVotersOf(
   history: SurvivingHistory,
 ): readonly NodeId[] | null {
   const given = new Set(logs.map(({ nodeId }) => nodeId));
+  if (history.unsettled) return history.unsettled.map(NodeId).filter((each) => !given.has(each));
   const lost = bestFirst(logs).filter((log) => incarnationOfLog(log) < history.incarnation);
   if (lost.length === 0) return null;
   const missing = new Set<NodeId>();

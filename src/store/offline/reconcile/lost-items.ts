@@ -101,6 +101,7 @@ const ROUTINE: ReadonlySet<Command['kind']> = new Set([
   'lossesMend',
   'inboundAdvance',
   'termRunsPut',
+  'strandedPut',
   'resendAdvance',
 ] as const);
 

@@ -159,7 +159,7 @@ type WithoutHold = Listed<`
   holdPostpone idCheck importAdvance inboundAdvance keepDefaultPut liteBegin liteForget liteMove liteSubscribe
   nameInherit offsetSave orderBegin originalNote placementPut popModePut priorityBegin pullSwitch queueAdopt
   queueLock queueReset queueSeal quotaPut readerPut redeliver resendAdvance retirementPut sentBack settingPut
-  spanRelease spanReset standbyMarksPut subscriptionPut termRunsPut topicDelete topicExpiryPut topicKeepPut
+  spanRelease spanReset standbyMarksPut subscriptionPut strandedPut termRunsPut topicDelete topicExpiryPut topicKeepPut
   topicLeave topicMaxRetentionPut topicMoveEnd topicMovePut topicPurge topicPut topicRetentionPut
   topicTypesPut userDelete userPut userSecretPut userSecretReseal userSecretRotate
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut

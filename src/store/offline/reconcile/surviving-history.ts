@@ -14,16 +14,24 @@ export class SurvivingHistory {
   readonly runs: readonly TermRun[];
   /** The group was declared lost, so none of its entries is kept. */
   readonly isLost: boolean;
-  /** 0: the group has never failed over. That of a lost group is above all others. */
+  /** 0: the group has never failed over. It is above all others for a lost group, and for stranded members. */
   readonly incarnation: number;
 
-  constructor({ clusterId, groupId, isLost = false, runs }: Omit<TermHistory, 'kind'>) {
+  /** Set for the logs of stranded members: all of those whose messages are not stored again yet. */
+  readonly unsettled: readonly string[] | undefined;
+
+  constructor(
+    { clusterId, groupId, isLost = false, runs }: Omit<TermHistory, 'kind'>,
+    unsettled?: readonly string[],
+  ) {
+    this.unsettled = unsettled;
     this.clusterId = clusterId;
     this.groupId = groupId;
     this.runs = runs;
     const last = runs.at(-1);
     this.isLost = isLost;
-    this.incarnation = isLost ? Infinity : last === undefined ? 0 : incarnationOf(last.term);
+    this.incarnation =
+      isLost || unsettled ? Infinity : last === undefined ? 0 : incarnationOf(last.term);
   }
 
   /**
@@ -42,8 +50,8 @@ export class SurvivingHistory {
 
   /** The last entry that was kept of this incarnation or an earlier one; null if that was not recorded. */
   forkAfter(incarnation: number): LogIndex | null {
-    // What precedes the directories of a lost group had expired.
-    if (this.isLost) return LogIndex(Number.MAX_SAFE_INTEGER);
+    // What precedes the directories of a lost group or a stranded member had expired.
+    if (this.isLost || this.unsettled) return LogIndex(Number.MAX_SAFE_INTEGER);
     const at = this.runs.findIndex(({ term }) => incarnationOf(term) > incarnation);
     const last = this.runs[at - 1]?.lastIndex;
     return last !== undefined && this.runs[at]?.firstIndex === last + 1 ? last : null;

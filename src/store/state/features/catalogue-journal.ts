@@ -136,7 +136,7 @@ type OutsideCatalogue = Listed<`
   importAdvance inboundAdvance keepDefaultPut liteBegin liteForget liteMove liteSubscribe nameInherit
   offsetSave orderBegin originalNote popModePut priorityBegin pullSwitch queueAdopt queueLock queueReset
   queueSeal readerPut redeliver resendAdvance retirementPut sentBack spanRelease spanReset standbyMarksPut
-  subscriptionPut termRunsPut topicLeave topicMoveEnd topicMovePut topicPurge
+  subscriptionPut strandedPut termRunsPut topicLeave topicMoveEnd topicMovePut topicPurge
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut staleFilePut
   messagesCarry queueThin filtersPut
 `>;

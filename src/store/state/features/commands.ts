@@ -67,6 +67,7 @@ import { reservationPut } from './placement/reservations.ts';
 import { spanRelease, spanReset } from './placement/span-releases.ts';
 import { quotaPut } from './quotas/commands.ts';
 import { resendAdvance } from './reconcile/resent-ranges.ts';
+import { strandedPut } from './reconcile/stranded-members.ts';
 import { termRunsPut } from './reconcile/term-runs.ts';
 import { messagesCarry, queueThin } from './remainder/commands.ts';
 import { settingPut } from './settings/settings.ts';
@@ -146,6 +147,7 @@ const DECLARATIONS = [
   dayRulesPut,
   standbyMarksPut,
   termRunsPut,
+  strandedPut,
   resendAdvance,
   userPut,
   userSecretPut,

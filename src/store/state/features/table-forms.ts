@@ -72,6 +72,7 @@ import { formerlyOpen, queueMoves, retirements, topicMoves } from './placement/p
 import { reservations } from './placement/reservations.ts';
 import { spanReleases } from './placement/span-releases.ts';
 import { resentRanges } from './reconcile/resent-ranges.ts';
+import { strandedMembers } from './reconcile/stranded-members.ts';
 import { termRuns } from './reconcile/term-runs.ts';
 import { settingRows } from './settings/settings.ts';
 import { standbyMarks } from './standbys/standby-marks.ts';
@@ -344,6 +345,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   catalogueJournal,
   termRuns,
   resentRanges,
+  strandedMembers,
   histories,
   incarnationEnds,
   queueEnds,

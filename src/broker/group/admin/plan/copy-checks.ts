@@ -6,6 +6,8 @@
  * may have failed. Entries that retention removed are not a loss.
  */
 
+import { shellWord } from '../../../../base/shell-word.ts';
+import type { NodeId } from '../../../../base/units.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import {
   joined,
@@ -14,7 +16,7 @@ import {
   type Worded,
   worded,
 } from '../../../../protocol/failures/reasons.ts';
-import { type GroupView, isUnderRepair, type MemberView } from '../view/group-view.ts';
+import { type GroupView, isUnderRepair, type MemberView, memberOf } from '../view/group-view.ts';
 import { check, checkOf } from './check-builder.ts';
 import type { Course } from './desired-membership.ts';
 
@@ -46,6 +48,32 @@ export function soleCopyCheck({ leavers, votersAfter }: Course, view: GroupView)
     limit: worded('needsRemainingCopy', { index: view.commitIndex }),
     remedy: worded('letVoterCatchUp'),
   });
+}
+
+/**
+ * No check for members that are not stranded.
+ * @param isGivenUp the operator accepts the loss
+ */
+export function strandedChecks(
+  view: GroupView,
+  nodeIds: readonly NodeId[],
+  isGivenUp = false,
+): readonly Check[] {
+  const leader = memberOf(view, view.self);
+  const address = leader?.raftAddress ?? '';
+  return (view.stranded ?? [])
+    .filter(({ nodeId }) => nodeIds.includes(nodeId))
+    .map(({ nodeId, directory }) =>
+      checkOf('soleCopy', isGivenUp ? 'warning' : 'failed', {
+        subject: nodeId,
+        observed: worded('isStranded', { nodeId }),
+        limit: worded('needsAllCommitted'),
+        remedy: worded('reconcileStranded', {
+          nodeId,
+          command: `mq-raft site reconcile ${shellWord(directory || 'DIRECTORY')} --resend --endpoints ${shellWord(address)}`,
+        }),
+      }),
+    );
 }
 
 /** For `check`: losing any one disk must lose no entry. A group of one only gets a warning. */

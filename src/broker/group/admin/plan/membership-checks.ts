@@ -22,7 +22,7 @@ import {
   repairCheck,
   settledChecks,
 } from './check-builder.ts';
-import { soleCopyCheck } from './copy-checks.ts';
+import { soleCopyCheck, strandedChecks } from './copy-checks.ts';
 import { type Course, courseOf, type DesiredMembership, isKnown } from './desired-membership.ts';
 import { bestSuccessor } from './plan.ts';
 import { arithmeticOf } from './quorum-arithmetic.ts';
@@ -64,6 +64,7 @@ export function membershipChecks(
     checks.push(...namedOf(change, course, view).map((nodeId) => knownCheck(nodeId, view)));
   }
   if (course.leavers.length > 0) checks.push(soleCopyCheck(course, view));
+  checks.push(...strandedChecks(view, course.leavers, options.allow.includes('lostEntries')));
   checks.push(...lastStandbyChecks(course, view));
   const isOfVoters = course.votersAfter.join() !== course.votersNow.join();
   if (!isOfVoters) return checks;

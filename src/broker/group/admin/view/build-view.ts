@@ -7,6 +7,7 @@ import type { Replica, ReplicaStatus } from '../../../../replica/replica.ts';
 import type { GroupView, MemberView } from './group-view.ts';
 import { logSizeBytesOf } from './local-health.ts';
 import { pausesOf } from './pauses.ts';
+import { strandedOf } from './stranded.ts';
 import type { Answers } from './survey.ts';
 
 /** The locations that nodes last reported, so that those of silent nodes are known too. */
@@ -31,6 +32,7 @@ export function viewOf(replica: Replica, answers: Answers, reported: Locations):
     isOwnTermCommitted: replica.leadership() !== null,
     transferTo: status.transferTo,
     members: membership.members.map((member) => memberViewOf(member, status, answers, reported)),
+    stranded: strandedOf(replica, answers),
     lock: admin.lock,
     drained: admin.drained,
     paused: pausesOf(replica, status),

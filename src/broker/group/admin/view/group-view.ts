@@ -10,6 +10,7 @@ import type { Requirement } from '../../../../protocol/requests/security.ts';
 import type { Membership } from '../../../../raft/membership.ts';
 import type { OperatorLock, RetiredNode } from '../../../../store/state/tables/admin/admin-view.ts';
 import { WELL_LAG_SIZE_BYTES_MAX } from '../limits.ts';
+import type { StrandedMember } from './stranded.ts';
 
 export interface GroupView {
   readonly self: NodeId;
@@ -24,6 +25,7 @@ export interface GroupView {
   readonly transferTo: NodeId | null;
   /** The members, in the order of the membership. */
   readonly members: readonly MemberView[];
+  readonly stranded?: readonly StrandedMember[];
   readonly lock: OperatorLock | null;
   readonly drained: readonly NodeId[];
   readonly paused: readonly Pause[];

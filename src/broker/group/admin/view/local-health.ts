@@ -54,6 +54,11 @@ export function localHealth(options: LocalHealthOptions): NodeHealth {
       .join('; '),
     bootCount: replica.log.recovered.bootCount,
     departure: told.departure,
+    ...(status.appliedIndex === replica.state.appliedIndex && {
+      appliedTerm: replica.state.appliedTerm,
+    }),
+    ...(told.directory !== undefined && { directory: told.directory }),
+    ...(status.isStranded && { isStranded: true }),
     ...(told.region !== undefined && { region: told.region }),
     ...(told.unrecorded !== undefined && { unrecorded: { settings: told.unrecorded } }),
     ...(told.nameServers !== undefined && { nameServers: { all: told.nameServers } }),

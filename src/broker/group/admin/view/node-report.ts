@@ -34,6 +34,8 @@ export interface IntegrityReport {
   readonly security?: SecurityReport;
   readonly nameConflict?: NameConflict | undefined;
   readonly abstention?: string | undefined;
+  /** The members whose committed entries the group lacks. */
+  readonly strandedCount?: number;
   readonly location?: Location;
   readonly tasks?: readonly TaskReport[];
   readonly machine?: NodeReport['machine'];

@@ -7,6 +7,7 @@ import { historyOfLost, inOwnLog } from './lost-group-log.ts';
 import { lostRecordsOf } from './lost-records.ts';
 import { hasCopy } from './present-copy.ts';
 import { type ResendServices, resendLost } from './resend.ts';
+import { settleStranded, strandedHistory } from './stranded-logs.ts';
 import { termRunsOf } from './term-history.ts';
 
 export function reconcileHandlers(
@@ -17,13 +18,15 @@ export function reconcileHandlers(
     termHistory: read(async ({ lostGroup }) => {
       if (lostGroup !== undefined) return historyOfLost(context, lostGroup);
       const { clusterId, groupId } = context.replica.status();
-      return { kind: 'termHistory', clusterId, groupId, runs: await termRunsOf(context) };
+      const runs = await termRunsOf(context);
+      return { kind: 'termHistory', clusterId, groupId, runs, ...(await strandedHistory(context)) };
     }),
     lostResend: read(async (request) => ({
       kind: 'lostResent',
       outcomes: await resendLost(context, services, inOwnLog(context, request)),
     })),
-    lostReconciled: read(async ({ incarnations, isAll }) => {
+    lostReconciled: read(async ({ incarnations, isAll, nodeIds = [] }) => {
+      await settleStranded(context, nodeIds);
       await recordReconciled(context, isAll ? undefined : incarnations);
       return { kind: 'lostReconciled' };
     }),

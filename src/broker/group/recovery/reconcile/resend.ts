@@ -50,6 +50,7 @@ import {
 import { StoringGroups } from '../../messaging/put-back/storing-group.ts';
 import { type LostRecord, lostRecordsOf, notLost } from './lost-records.ts';
 import { copiesElsewhere, hasCopy, resentCopyOf } from './present-copy.ts';
+import { everStranded } from './stranded-logs.ts';
 
 const MAY_BE_RECALLED =
   'Its recall may be in a missing directory. Add that directory, or add --even-if-recalled.';
@@ -101,7 +102,7 @@ class Resend {
   }
 
   async run(): Promise<readonly ResendOutcome[]> {
-    const all = lostOf(this.#request, this.#term);
+    const all = lostOf(this.#request, this.#term, everStranded(this.#context).length > 0);
     if (!this.#request.isDryRun) this.#context.gate.requireRoom();
     const elsewhere = await copiesElsewhere(
       this.#context,
@@ -295,9 +296,9 @@ function isOwn({ passedBy = [] }: LostResendRequest): boolean {
 }
 
 /** @throws BrokerError badRequest */
-function lostOf(request: LostResendRequest, term: Term): readonly Lost[] {
+function lostOf(request: LostResendRequest, term: Term, hasStranded: boolean): readonly Lost[] {
   const { lostTerm, messages, passedBy: [lostBy] = [] } = request;
-  const isOfFailover = isOwn(request) && request.lostGroup === undefined;
+  const isOfFailover = isOwn(request) && request.lostGroup === undefined && !hasStranded;
   if (isOfFailover && incarnationOf(lostTerm) >= incarnationOf(term)) {
     throw notLost(`the broker group has not failed over since term ${lostTerm}`);
   }

@@ -65,7 +65,7 @@ function recordedRuns(state: DerivedState): readonly TermRun[] {
 }
 
 /** The newest terms, back to the term of `known` at most, which may have continued since it was recorded. */
-async function laterRuns(
+export async function laterRuns(
   { replica: { log }, state }: Sources,
   known: TermRun | undefined,
 ): Promise<readonly TermRun[]> {

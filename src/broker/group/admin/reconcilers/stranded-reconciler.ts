@@ -1,0 +1,76 @@
+/**
+ * Records the members that have committed entries which this log lacks (replica/stranding.ts). Such a member may not know:
+ * it refuses a leader whose disk it recognises as rolled back, and never sees its entries. So the leader compares too.
+ */
+import { CorruptionError } from '../../../../base/errors.ts';
+import { LogIndex, type Term } from '../../../../base/units.ts';
+import type { Clock } from '../../../../io/clock.ts';
+import type { NodeHealth } from '../../../../protocol/admin/admin-report.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { incarnationOf } from '../../../../raft/incarnation.ts';
+import type { Replica } from '../../../../replica/replica.ts';
+import { EntriesGone } from '../../../../store/log/commit-log.ts';
+import { strandedMembers } from '../../../../store/state/features/reconcile/stranded-members.ts';
+import type { Proposer } from '../../core/leader/proposer.ts';
+import { STRANDED_POLL_MS } from '../limits.ts';
+import type { GroupObserver } from '../view/group-observer.ts';
+import { LeaderTimer } from './leader-timer.ts';
+
+export interface StrandedReconcilerOptions {
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly observer: GroupObserver;
+  readonly proposer: Proposer;
+}
+
+export function recordStranded(options: StrandedReconcilerOptions): LeaderTimer {
+  const task = { delayMs: () => STRANDED_POLL_MS, run: () => look(options) };
+  return new LeaderTimer(options.replica, options.clock, task);
+}
+
+async function look({ replica, observer, proposer }: StrandedReconcilerOptions): Promise<void> {
+  if (replica.state.featureLevel < LEVEL_OF.strandedMembers) return;
+  const term = proposer.requireTerm();
+  const rows = replica.state.rows(strandedMembers);
+  const { peers, membership } = replica.status();
+  const away = peers.filter(({ isActive, nodeId }) => !isActive && rows.get({ nodeId }) === null);
+  if (away.length === 0) return;
+  const answers = await observer.answers((id) => away.some(({ nodeId }) => nodeId === id));
+  for (const { nodeId, storeUuid } of membership.membership.members) {
+    const health = answers.get(nodeId)?.health;
+    if (!health || (storeUuid !== null && health.storeUuid !== storeUuid)) continue;
+    if (!health.isStranded && !(await lacksApplied(replica, health))) continue;
+    const { directory = '' } = health;
+    await proposer.proposeCommand(term, {
+      kind: 'strandedPut',
+      nodeId,
+      directory,
+      isSettled: false,
+    });
+  }
+}
+
+/** A node that still leads after the answer has every entry that the member had applied. */
+async function lacksApplied(replica: Replica, health: NodeHealth): Promise<boolean> {
+  if (incarnationOf(health.term) !== incarnationOf(replica.term())) return false;
+  const barrier = await replica.readBarrier();
+  if (barrier.kind !== 'ok') return false;
+  if (health.appliedIndex > replica.status().commitIndex) return true;
+  if (health.appliedTerm === undefined) return false;
+  const own = await termAt(replica, LogIndex(health.appliedIndex));
+  return own !== null && own !== health.appliedTerm;
+}
+
+/** @returns null if retention has removed the entry */
+async function termAt(replica: Replica, index: LogIndex): Promise<Term | null> {
+  const { firstIndex, appliedIndex } = replica.status();
+  if (index < firstIndex || index > appliedIndex) return null;
+  try {
+    const [entry] = await replica.log.readEntries(index, index, 1);
+    return entry?.desc.term ?? null;
+  } catch (error) {
+    // The read has reported the damage, and the next run tries again.
+    if (error instanceof EntriesGone || error instanceof CorruptionError) return null;
+    throw error;
+  }
+}
