@@ -93,7 +93,7 @@ test('a refusal is recorded, shown and exported; the default is not exported', a
   match(await said(`topic set ${TOPIC} --no-keep-unconsumed --dry-run`), /now +keeps what its/);
   equal((await said('definitions export --only topics')).includes('keepUnconsumed'), false);
   await said(`topic set ${TOPIC} --no-keep-unconsumed`);
-  match(await said(`topic describe ${TOPIC}`), /lets unconsumed messages expire/);
+  match(await said(`topic describe ${TOPIC}`), /lets\sunconsumed\smessages\sexpire/);
   match(await said('definitions export --only topics'), /keepUnconsumed: false/);
   await sendEach('a');
   await age();

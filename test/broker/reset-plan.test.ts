@@ -2,6 +2,7 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ResetTarget } from '../../src/broker/common/broker-api.ts';
+import { RESET as RESET_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 import { handles, openMovedQueue } from './moved-queue-scene.ts';
@@ -211,4 +212,37 @@ test('a skip that is confirmed after the queue has moved on brings nothing back'
   const change = { ...INTENT, to: { kind: 'latest' }, dryRun: false } as const;
   await b.serve({ ...change, confirmed: { queues } }, 'offsetReset');
   deepEqual(await drain(), ['b2@4']);
+});
+
+test('more retries than one batch are counted, and a new leader takes the confirmed plan', async () => {
+  const count = RESET_LIMITS.batchCountMax + 2;
+  const fixture = await withMessages(0);
+  const { member, retried } = await pulling(fixture);
+  await fixture.send(...Array.from({ length: count }, (_, at) => ({ messageId: `m${at}` })));
+  for (let left = count; left > 0; ) {
+    const messages = await member.take(TOPIC);
+    await Promise.all(messages.map((message) => member.fail(message)));
+    left -= messages.length;
+  }
+  const { confirm, plan } = await planned(fixture, { kind: 'latest' });
+  equal(plan.retriedCount, count);
+  fixture.replica.loseLeadership(null);
+  fixture.replica.lead();
+  await fixture.clock.advanceSettling(RETRY_MS);
+  equal((await confirm()).queues[0]?.plan?.retriedCount, count);
+  deepEqual(await retried(), []);
+});
+
+test('at feature level 6 a skip works, unless it would take the consumer group back', async () => {
+  const fixture = await openBroker({ featureLevel: 6 });
+  await fixture.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
+  await fixture.send({ messageId: 'held' });
+  await fixture.receive();
+  const { confirm } = await planned(fixture, { kind: 'latest' });
+  await fixture.send({ messageId: 'acknowledged' });
+  await consume(fixture, 1);
+  await rejects(confirm(), { code: 'unsupported' });
+  equal((await runPlanned(fixture, `${RESET} latest`)).exit, 0);
+  await fixture.clock.advanceSettling(3_600_000);
+  deepEqual(await fixture.receive(), []);
 });

@@ -24,7 +24,10 @@ import {
   type Paint,
   plural,
   tableLines,
+  wrap,
 } from '../output/text.ts';
+
+const LINE_COLUMNS = 80;
 
 const PERMISSION_READ = 4;
 const PERMISSION_WRITE = 2;
@@ -88,12 +91,10 @@ export function topicText(topic: TopicDescription, paint: Paint): string {
   const kept = retention === null ? '' : `, kept ${retention}`;
   const accepts = `, accepts ${typesText(topic)}`;
   const expiry = topic.liteExpiryMs === undefined ? '' : `, ${liteExpiryText(topic)}`;
-  const created = paint(
-    `created ${timeText(topic.createdAtMs)}${accepts}${kept}${expiry}${declaredText(topic)}`,
-    'dim',
-  );
+  const settings = `created ${timeText(topic.createdAtMs)}${accepts}${kept}${expiry}${declaredText(topic)}`;
+  const created = wrap(settings, LINE_COLUMNS).map((line) => paint(line, 'dim'));
   const activity = [ratesText(topic), waitingText(topic)].filter((line) => line !== null);
-  const head = [facts.join(', '), created, ...activity];
+  const head = [facts.join(', '), ...created, ...activity];
   return `${[...head, '', ...tableLines(columns, rows, paint)].join('\n')}\n`;
 }
 

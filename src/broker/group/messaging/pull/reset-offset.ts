@@ -7,6 +7,7 @@
 import { unreachable } from '../../../../base/assert.ts';
 import { type LocalOffset, QueueOffset } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { sumOfDiscards } from '../../../../protocol/requests/discards.ts';
 import type { ResetCounts } from '../../../../protocol/requests/resets.ts';
 import type { DerivedState, TopicConfig } from '../../../../store/state/derived-state.ts';
@@ -16,6 +17,7 @@ import { checkGroupName, checkTopicName, retryTopicOf } from '../../../common/na
 import { requireCaller } from '../../../common/slices.ts';
 import { requireConfirmed } from '../../core/consume/discards.ts';
 import type { GroupContext } from '../../core/context.ts';
+import { FeatureNotYet } from '../../core/leader/proposer.ts';
 import { firstStoredFrom, queueOf } from '../../core/messages/queues.ts';
 import { groupNotFound, topicNotFound } from '../../core/metadata/metadata.ts';
 import { type ResetPlan, writePosition } from './position-commands.ts';
@@ -67,7 +69,10 @@ export async function resetOffset(
       const isAhead = ({ queueId, to }: QueueReset) =>
         plan.ends.has(queueId) &&
         state.progress(plan.group, plan.topic, queueId).consumerOffset > to;
-      return { ...plan, resets: plan.resets.filter((each) => !isAhead(each)) };
+      const resets = plan.resets.filter((each) => !isAhead(each));
+      if (resets.some(({ from, queueId, to }) => plan.ends.has(queueId) && from > to))
+        requireKeepsLater(state);
+      return { ...plan, resets };
     });
     return outcome;
   };
@@ -124,6 +129,11 @@ export async function applyReset(
   if (commands.some(({ kind }) => kind === 'queueReset')) context.wakePulls(topic);
   // This second pass covers the messages that members sent back meanwhile.
   await skipRetries(context, ownership, plan);
+}
+
+/** Below its feature level, a skip takes a consumer group that has passed its offset back. @throws FeatureNotYet */
+export function requireKeepsLater({ featureLevel }: DerivedState): void {
+  if (featureLevel < LEVEL_OF.plans) throw new FeatureNotYet();
 }
 
 export function isCounted({ confirmed, isPlan }: ResetOffsetRequest): boolean {

@@ -37,6 +37,7 @@ import {
   isToEnd,
   type Plan,
   requireAsPlanned,
+  requireKeepsLater,
   skips,
 } from '../../messaging/pull/reset-offset.ts';
 import { firstAmbiguous } from '../../messaging/pull/reused-offsets.ts';
@@ -106,6 +107,8 @@ export async function resetFixed(
       sumOfResets(counts.filter((each) => each.queueId === queueId));
     const parts = plans.map(({ part }) => part);
     requireAsPlanned(request, parts, counts);
+    if (request.confirmed && parts.some((part) => part.isSkipping))
+      requireKeepsLater(context.state);
     requireCaller(signal);
     // A queue that has finished all before a confirmed skip is left alone.
     const due = plans.filter(
