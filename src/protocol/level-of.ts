@@ -99,6 +99,8 @@ export const LEVEL_OF = {
 
   /** The command line signs in with a client of its own at the provider. */
   deviceClient: 7,
+  /** The deletion of a topic records how far its queues had grown. */
+  formerEnds: 7,
   /** Retention keeps what consumer groups are owed, and carries a small remainder forward (ADR-35). */
   keepOwed: 7,
   /** The log says which members have committed entries that their broker group lacks. */

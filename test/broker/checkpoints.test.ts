@@ -152,7 +152,7 @@ for (const [name, isProof] of [
   ['a reset', true],
   ['a site failover', true],
   ['a restore', false],
-  ['the re-creation of the topic', false],
+  ['the re-creation of the topic', true],
 ] as const) {
   test(`after ${name}, a position past a later message ${isProof ? 'counts' : 'may be a reused one'}`, async (t) => {
     const site = await RAISES[name]!(await open(t), t);
@@ -342,6 +342,37 @@ test('a consumer group that began while a broker group was silent is not fenced 
   await a.call(RESET);
   await pull('job', 0);
   equal(await pull('next job', CHECKPOINT), 0);
+});
+
+test('in a re-created topic, a position beyond the end of every deleted one is a checkpoint', async (t) => {
+  const site = await open(t);
+  for (const count of [1, STORED_COUNT - 1]) {
+    await site.serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
+    await store(site, count);
+  }
+  await takeUp(site);
+  await store(site, 3);
+  const pullOfNew = async (offset: number) => (await classic(site, 0)).pull(offset);
+  equal(await pullOfNew(STORED_COUNT), SAVED, 'the first topic had this position');
+  equal(await pullOfNew(STORED_COUNT + 1), STORED_COUNT + 2);
+});
+
+test('a position that a deleted topic had in another broker group is no checkpoint', async (t) => {
+  const { a, b, groups, pull, save, storeAt } = await openFixed(t);
+  await storeAt(a, 2);
+  await pull('job', 0);
+  await groups.move(0, b);
+  await storeAt(b, 2);
+  await save('job', 4);
+  await pull('job', 4);
+  for (const each of groups.all)
+    await each.serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
+  await groups.createFixed([a]);
+  await storeAt(a, 1);
+  await pull('job', 0);
+  await save('job', 1);
+  await storeAt(a, 5);
+  deepEqual([await pull('paused', 4), await pull('new', 5)], [1, 6]);
 });
 
 for (const isGroupDeleted of [false, true]) {

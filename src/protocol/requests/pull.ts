@@ -295,6 +295,8 @@ export const formerQueues = defineRequest('formerQueues', 1073, {
     clientId: field(4, optional(text)),
     /** A member begins in the span with this epoch of a fixed queue, and so passes the earlier ones. */
     beginsAt: field(5, optional(message({ queueId: field(1, u32), epoch: field(2, u32) }))),
+    /** A member's position, as shown. `isOlder` then says whether a deleted topic of this name may have had it. */
+    position: field(6, optional(u64), { since: LEVEL_OF.formerEnds }),
   },
   answer: answer('formerQueues', 1073, {
     queueIds: field(1, u32List),

@@ -39,6 +39,7 @@ import { keyRepeats } from './account/key-repeats.ts';
 import { archiveKeyFile, archiveMark } from './archive/archive-mark.ts';
 import { catalogueOverrides } from './catalogue/overrides.ts';
 import { catalogueHead, catalogueItems, catalogueJournal } from './catalogue/tables.ts';
+import { formerEnds } from './consumers/former-ends.ts';
 import { formerQueues } from './consumers/former-queues.ts';
 import { memberFilters } from './consumers/member-filters.ts';
 import { popModes } from './consumers/pop-modes.ts';
@@ -321,6 +322,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   oncePrints,
   onceTimes,
   formerQueues,
+  formerEnds,
   subscribedTopics,
   placements,
   placedSpans,

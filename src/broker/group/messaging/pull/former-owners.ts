@@ -11,7 +11,10 @@ import { InFlightMap } from '../../../../base/in-flight-map.ts';
 import type { LocalOffset } from '../../../../base/units.ts';
 import type { FormerQueuesRequest } from '../../../../protocol/requests/pull.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
+import { formerEnds, slotOf } from '../../../../store/state/features/consumers/former-ends.ts';
 import { formerQueues } from '../../../../store/state/features/consumers/former-queues.ts';
+import { readers } from '../../../../store/state/features/consumers/readers.ts';
+import { brokerGroups as everyGroup } from '../../../../store/state/features/placement/broker-groups.ts';
 import { lostGroups } from '../../../../store/state/features/placement/lost-groups.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../../common/limits/cluster.ts';
@@ -37,6 +40,8 @@ interface FormerQueues {
   readonly isOlder?: boolean | undefined;
   readonly isWhole?: boolean | undefined;
 }
+
+type Question = Omit<FormerQueuesRequest, 'kind' | 'topicId'>;
 
 export class FormerOwners {
   readonly lostStarts: LostStarts;
@@ -68,24 +73,44 @@ export class FormerOwners {
   }
 
   /**
-   * Whether another broker group may have given a member its position: in a deleted topic of this name or, if the queue has
-   * moved, in a part of its log that is lost. True if one is silent.
+   * Whether a member may have its position from a deleted topic of this name or, if the queue has moved, from a lost part
+   * of another broker group's log. True if one is silent.
+   *
+   * @param position as shown
+   * @param isNewHere the member is proven to have had no position in this broker group
    */
-  async mayHaveOldPosition({ group, queueId, topic }: GroupQueue): Promise<boolean> {
+  async mayHaveOldPosition(
+    queue: GroupQueue,
+    position: number,
+    isNewHere: boolean,
+  ): Promise<boolean> {
+    const { group, queueId, topic } = queue;
     const { state } = this.#context;
     const hasMoved = (state.layout(topic)?.queues[queueId]?.epoch ?? 0) > 0;
     const [lost] = state.rows(lostGroups).rows();
     if (hasMoved && lost !== undefined) return true;
     try {
       const former = await this.#formerElsewhere(group, topic);
-      return former.some(
-        ({ isOlder, isWhole, queueIds }) =>
-          isOlder || queueIds.length > 0 || (hasMoved && !isWhole),
-      );
+      if (hasMoved && former.some(({ isWhole }) => !isWhole)) return true;
+      const hasPast =
+        (!isNewHere && isOlderThanTopic(state, group, topic)) ||
+        former.some(({ isOlder, queueIds }) => isOlder || queueIds.length > 0);
+      return hasPast && !(await this.#isBeyondEverywhere({ group, topic, position }));
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       return true;
     }
+  }
+
+  /** A retired or lost broker group cannot tell how far its part of a deleted topic had grown. */
+  async #isBeyondEverywhere(question: Question): Promise<boolean> {
+    const { brokerGroups, groupId, state } = this.#context;
+    const [lost] = state.rows(lostGroups).rows();
+    const present = [groupId, ...brokerGroups().groups];
+    const all = [...state.rows(everyGroup).rows()];
+    const areAllPresent = all.every(({ brokerGroup }) => present.includes(brokerGroup));
+    if (lost !== undefined || !areAllPresent || !isBeyondDeleted(state, question)) return false;
+    return (await this.#askAll(question)).every(({ isOlder }) => !isOlder);
   }
 
   async #rewindIf(
@@ -173,18 +198,19 @@ export class FormerOwners {
   #formerElsewhere(group: string, topic: string): Promise<readonly FormerQueues[]> {
     const key = `${group} ${topic}`;
     const asking =
-      this.#asking.get(key) ?? this.#askAll(group, topic).finally(() => this.#asking.delete(key));
+      this.#asking.get(key) ??
+      this.#askAll({ group, topic }).finally(() => this.#asking.delete(key));
     this.#asking.set(key, asking);
     return asking;
   }
 
-  #askAll(group: string, topic: string): Promise<readonly FormerQueues[]> {
+  #askAll(question: Question): Promise<readonly FormerQueues[]> {
     const { brokerGroups, groupId } = this.#context;
     const others = brokerGroups().groups.filter((each) => each !== groupId);
-    return Promise.all(others.map((each) => this.#ask(each, { group, topic })));
+    return Promise.all(others.map((each) => this.#ask(each, question)));
   }
 
-  async #ask(brokerGroup: string, question: Omit<FormerQueuesRequest, 'kind' | 'topicId'>) {
+  async #ask(brokerGroup: string, question: Question) {
     const { brokerGroups, state } = this.#context;
     const { group, topic } = question;
     const topicId = state.layout(topic)?.placement.topicId ?? '';
@@ -204,16 +230,29 @@ export class FormerOwners {
 /** This broker group may not have applied the deletion yet: it then has the topic under another id. */
 export function formerQueuesOf(
   state: DerivedState,
-  { group, topic, topicId }: FormerQueuesRequest,
+  { group, position, topic, topicId }: FormerQueuesRequest,
 ): FormerQueues {
   checkGroupName(group);
   checkTopicName(topic);
   const ownId = state.layout(topic)?.placement.topicId ?? '';
   const isOutdated = ownId !== '' && topicId !== '' && ownId !== topicId;
+  if (position !== undefined)
+    return {
+      queueIds: [],
+      isOlder: isOutdated || !isBeyondDeleted(state, { group, topic, position }),
+    };
   const kept = [...state.rows(formerQueues).rows({ group, topic })].map(({ queueId }) => queueId);
   if (!isOutdated) return { queueIds: kept, isOlder: isOlderThanTopic(state, group, topic) };
   const isOlder = sinceMsOf(state, { group, topic, clientId: '' }) !== null;
   return { queueIds: [...kept, ...state.pulling.queues(group, topic)], isOlder };
+}
+
+/** False also if the consumer group began in a topic whose end is not recorded. */
+function isBeyondDeleted(state: DerivedState, { group, position = 0, topic }: Question): boolean {
+  const row = state.rows(formerEnds).get(slotOf(topic));
+  if (row?.topic !== topic || position <= row.end) return false;
+  const reader = state.rows(readers).get({ group, topic, clientId: '' });
+  return reader === null || reader.topicNumber >= row.firstTopicNumber;
 }
 
 /** A member that comes straight here from an earlier span must be sent to the reset that is pending there. */

@@ -7,6 +7,8 @@
  * - the position is past a message that this leader has stored, and the leader has not met the member before. Only gRPC
  *   members can show this: each of their requests has their name, and reaches the leader.
  *
+ * A deleted topic of the same name had the same positions, so the last two count only beyond its end (former-ends.ts).
+ *
  * No proof is needed if the epoch was raised only because a broker group was silent, and that has denied the doubt since.
  *
  * Until its consumer group first saves an offset, a member without a proof is served but does not enter. That can carry an
@@ -93,13 +95,19 @@ export class Newcomers {
     if (!this.#fence.isOutsideAhead(request, at)) return;
     const isStillWanted = whileInEpoch(state, request);
     const isSeeking = request.isSeeking === true;
+    const proofs = this.#proofsOf(request, at);
     const isProven = beginsWhereItAsks({
       isTakenUp: this.#takenUpEpochOf(request) !== null,
       hasSelfPlaced: hasSelfPlaced(state, request),
-      ...this.#proofsOf(request, at),
+      ...proofs,
       ...(isSeeking && { isNew: true }),
     });
-    if (isProven && (isSeeking || !(await this.#formerOwners.mayHaveOldPosition(request)))) {
+    const span = state
+      .layout(topic)
+      ?.queues[queueId]?.own.find(({ epoch }) => epoch === request.epoch);
+    const shownAt = span === undefined ? at : span.first + at - span.localFirst;
+    const mayBeOld = () => this.#formerOwners.mayHaveOldPosition(request, shownAt, proofs.isNew);
+    if (isProven && (isSeeking || !(await mayBeOld()))) {
       const intent = { kind: 'enter', queueId, member: nameOf(request), isStillWanted } as const;
       await writePosition(this.#context, request, intent);
       return;
@@ -132,8 +140,6 @@ export class Newcomers {
     const isNew =
       (isUnmet && this.#metFromStart.has(`${group} ${topic}`)) ||
       (!hasMoved && members.has(IN_DOUBT));
-    // The deleted topic had the same offsets.
-    if (isOlderThanTopic(state, group, topic)) return { ...NO_PROOF, isNew };
     const passed = state.queueUnit(topic, queueId, QueueOffset(at - 1))?.physicalOffset ?? -1;
     const isPastLaterMessage =
       passed > firstEnteredAt || (isUnmet && passed >= this.#metFromOffset);

@@ -11,6 +11,7 @@ import {
 } from '../../tables/topics/formats.ts';
 import { accountTimeField, actorField } from '../account/reason.ts';
 import { closeTopicAccounts, occasionOf } from '../account/unconsumed-removals.ts';
+import { keepFormerEnd } from '../consumers/former-ends.ts';
 import { keepFormerQueues } from '../consumers/former-queues.ts';
 import { defineCommand } from '../define-command.ts';
 import { liteReaders, subscribeLiteReaders } from '../lite/lite-readers.ts';
@@ -86,6 +87,7 @@ export const topicDelete = defineCommand(topicDeleteFormat, {
     const topic = tables.topics.get(command.topic);
     if (topic === null) return { kind: 'topicDeleted', existed: false };
     if (command.keepsFormerQueues === true) keepFormerQueues(tables, topic);
+    keepFormerEnd(tables, topic);
     closeTopicAccounts(tables, topic, occasionOf(tables, command, 'topicDeleted', place));
     tables.subscribers.deleteTopic(command.topic);
     tables.of(liteReaders).clear({ topic: command.topic });
