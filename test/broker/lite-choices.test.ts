@@ -179,3 +179,14 @@ test('a wildcard group counts as a subscriber, so its lite topics do not expire'
     [['a', 1]],
   );
 });
+
+test('a push consumer gets each lite topic in an answer of its own, and a simple one a batch', async () => {
+  const fixture = await openBroker();
+  await sync(fixture, 'push', 'add', 'a', 'b');
+  await sync(fixture, 'simple', 'add', 'c', 'd');
+  for (const name of 'abcd') await fixture.send({ messageId: name, liteTopic: name });
+  const poll = async (clientId: string) =>
+    ids(await fixture.receive({ clientId, isLite: true, autoRenew: clientId === 'push' })).sort();
+  deepEqual([await poll('push'), await poll('push')].sort(), [['a'], ['b']]);
+  deepEqual(await poll('simple'), ['c', 'd']);
+});

@@ -121,7 +121,9 @@ export class LiteTopics implements LeaderTask {
     const isKnown = () => state.rows(liteClients).get({ topicNumber, group, clientId }) !== null;
     const isLite = request.isLite ?? (topicNumber > 0 && isKnown());
     if (!isLite) return { ...request, isLite };
-    return { ...request, isLite, topic: await metadata.liteHome(topic) };
+    // A push consumer works through an answer in order and retries in place, so a failure would hold up the other lite topics.
+    const batchSize = request.autoRenew ? 1 : request.batchSize;
+    return { ...request, batchSize, isLite, topic: await metadata.liteHome(topic) };
   }
 
   /** The order keys that the poll wants; null (all) unless its consumer subscribes to single lite topics. */
