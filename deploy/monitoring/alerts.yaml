@@ -194,7 +194,7 @@ groups:
         expr: increase(mqraft_mixed_subscription_polls_total[10m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: Members of a consumer group have different filters, so messages are skipped
+          summary: Members of a consumer group have different filters, so they wait for each other
           description: "`mq-raft check` names the group."
       - alert: MqRaftNearLimit
         expr: mqraft_limit_used / mqraft_limit_max >= 0.8 and on (instance) mqraft_raft_role{role="leader"} == 1

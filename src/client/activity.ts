@@ -118,7 +118,7 @@ export function isRetryTopic(topic: string): boolean {
 }
 
 /**
- * Members with different filters skip each other's messages. A classic member that lacks a topic of another classic
+ * Members with different filters wait for each other. A classic member that lacks a topic of another classic
  * member is assigned some of its queues and never reads them.
  */
 export function subscriptionConflicts(members: readonly Member[]): readonly SubscriptionConflict[] {
