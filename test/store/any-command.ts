@@ -14,6 +14,11 @@ const anOffset = fc.oneof(fc.maxSafeNat(), fc.constant(0)).map(QueueOffset);
 const aTimeMs = fc.oneof(fc.maxSafeNat(), fc.constant(0));
 const aU32 = fc.nat(2 ** 31 - 1);
 
+const someOffsets = fc.option(
+  fc.array(fc.record({ queueOffset: anOffset }, PLAIN), { minLength: 1, maxLength: 3 }),
+  { nil: undefined },
+);
+
 const aReplay = {
   deadLetterTopic: aName,
   letterQueueId: aU32,
@@ -91,6 +96,8 @@ export const aCommand: fc.Arbitrary<Command> = fc.oneof(
               fc.record({ orderKey: aU32, firstOffset: anOffset, messageCount: aU32 }, PLAIN),
               { maxLength: 3 },
             ),
+            left: someOffsets,
+            unwanted: someOffsets,
           },
           PLAIN,
         ),

@@ -79,6 +79,7 @@ export const PLACEMENT_COMMANDS: readonly fc.Arbitrary<Command>[] = [
       withOffsets: fc.boolean(),
       atMs: aU64,
       actor: maybe(aName),
+      isUnsubscribed: fc.constantFrom(true, undefined),
     },
     PLAIN,
   ),
