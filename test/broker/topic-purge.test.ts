@@ -31,9 +31,9 @@ async function open(t: TestContext) {
         { kind: 'topicPurgePlan', topic: TOPIC, ...age },
         'topicPurgePlanned',
       );
-      const { beforeOffset, confirmed, ...counts } = plans[0]!;
+      const { beforeOffset, confirmed: _, ...counts } = plans[0]!;
       const purge = { kind: 'topicPurge', topic: TOPIC, beforeOffset, withDelayed: true } as const;
-      return { counts, run: () => serve({ ...purge, confirmed }, 'topicPurged') };
+      return { counts, run: () => serve(purge, 'topicPurged') };
     },
     pass: async (ms: number) => {
       clock.advance(ms);
