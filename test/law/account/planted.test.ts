@@ -80,10 +80,10 @@ const CANARIES: readonly Canary[] = [
     finding: /does not balance/,
     plant: () =>
       inState(({ groupAccounts: books }) => {
-        const [turn, writeDirty] = [books.turn.bind(books), books.writeDirty.bind(books)];
-        let last: ReturnType<typeof turn> = null;
-        books.turn = (...args) => {
-          last = turn(...args);
+        const [rollOver, writeDirty] = [books.rollOver.bind(books), books.writeDirty.bind(books)];
+        let last: ReturnType<typeof rollOver> = null;
+        books.rollOver = (...args) => {
+          last = rollOver(...args);
           return last;
         };
         books.writeDirty = () => {

@@ -37,7 +37,7 @@ export const sentBack = defineCommand(sentBackFormat, {
     const topicNumber = tables.topics.get(topic)?.number;
     tables.calendar.pass(atMs);
     const account =
-      topicNumber === undefined ? null : tables.groupAccounts.turn({ topicNumber, group });
+      topicNumber === undefined ? null : tables.groupAccounts.rollOver({ topicNumber, group });
     if (account !== null) account[isDead ? 'sentBackDead' : 'sentBack']++;
     if (isDead) beginLetterRun(tables, group, index);
     return { kind: 'sentBack' };

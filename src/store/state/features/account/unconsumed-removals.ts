@@ -114,7 +114,7 @@ export function removeCut(
     const openCount = range.count - queues.count(topicNumber, queueId, nextOffset, end);
     const isReader = needs?.isReader(group, topic) === true;
     const count = cut.countFrom(nextOffset) + (isReader ? 0 : openCount);
-    const account = count === 0 ? null : groupAccounts.turn(key);
+    const account = count === 0 ? null : groupAccounts.rollOver(key);
     if (account === null) continue;
     if (isReader) {
       account.filteredOut += count;
@@ -174,7 +174,7 @@ function removeFromDense(
   const uncounted = queues.filter(
     ({ queueId, min }) => floors.finishedBefore(topic.number, queueId) < min,
   );
-  if (tables.topicAccounts.turn(topic.number, messageCount) !== null) {
+  if (tables.topicAccounts.rollOver(topic.number, messageCount) !== null) {
     tables.topicAccounts.add(topic.number, topicTermOf(occasion), messageCount);
     // The order of the queues depends on when this replica started, and losses are numbered.
     const sorted = uncounted.toSorted((a, b) => a.queueId - b.queueId);
@@ -287,7 +287,7 @@ function countRemoved(
       const key = { topicNumber, group, queueId };
       const range = unfinished(tables, key, QueueOffset(min - messageCount), min);
       if (range.count === 0) continue;
-      const account = group === NOBODY ? null : tables.groupAccounts.turn(key, gone);
+      const account = group === NOBODY ? null : tables.groupAccounts.rollOver(key, gone);
       if (account === null) record(tables, key, range, occasion);
       else countMoved(tables, key, account, { passed: range, rewoundCount: 0 }, occasion);
     }

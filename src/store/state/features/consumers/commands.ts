@@ -59,9 +59,9 @@ function deliverQueue(
   // The delivery was decided before the queue went to members that pull.
   if (tables.of(pulledQueues).get(key) !== null) return queue.deliveries.map(() => false);
   const range = tables.queues.range(topic.number, queue.queueId);
-  const account = tables.groupAccounts.turn(key);
+  const account = tables.groupAccounts.rollOver(key);
   const done = tables.consumerOffsets.deliver(key, command, queue, range);
-  const counted = done.passedCount === 0 ? null : (account ?? tables.groupAccounts.turn(key));
+  const counted = done.passedCount === 0 ? null : (account ?? tables.groupAccounts.rollOver(key));
   if (counted !== null && done.passedCount > 0) counted.filteredOut += done.passedCount;
   else if (counted !== null) counted.rewound -= done.passedCount;
   return done.accepted;
@@ -81,7 +81,7 @@ export const acknowledge = defineCommand(acknowledgeFormat, {
     const { group, atMs } = command;
     if (atMs !== undefined) tables.calendar.set(atMs);
     const key = { topicNumber: topic.number, group };
-    const account = tables.groupAccounts.turn(key);
+    const account = tables.groupAccounts.rollOver(key);
     const outcomes = tables.consumerOffsets.acknowledge(key, command.deliveries);
     const endedCount = outcomes.filter((outcome) => outcome === 'ok').length;
     if (account !== null && command.isDead === true) account.dead += endedCount;
@@ -145,7 +145,7 @@ export const offsetSave = defineCommand(offsetSaveFormat, {
     const range = tables.queues.range(topic.number, queueId);
     const key = { group, topicNumber: topic.number, queueId };
     if (atMs !== undefined) tables.calendar.pass(atMs);
-    const known = tables.groupAccounts.turn(key);
+    const known = tables.groupAccounts.rollOver(key);
     const { consumerOffsets: offsets } = tables;
     const { isSkipping, keepsLater, queueOffset } = command;
     const stays = keepsLater === true && offsets.position(key, range.min).nextOffset > queueOffset;
@@ -153,7 +153,7 @@ export const offsetSave = defineCommand(offsetSaveFormat, {
       ? { passed: offsets.unfinished(key, range.min, queueOffset), rewoundCount: 0 }
       : offsets.reset(key, queueOffset, range, isSkipping);
     if (stays) offsets.dropBefore(key, queueOffset);
-    const account = known ?? tables.groupAccounts.turn(key);
+    const account = known ?? tables.groupAccounts.rollOver(key);
     const occasion = cause === undefined ? null : occasionOf(tables, command, cause, place);
     if (account !== null) countMoved(tables, key, account, moved, occasion);
     if (cause === 'reset') raisePullEpoch(tables, key);

@@ -65,7 +65,7 @@ export const redeliver = defineCommand(redeliverFormat, {
     if (command.queueOffset < tables.floors.minOf(key, min))
       return { kind: 'redelivered', outcome: 'gone' };
     tables.calendar.pass(command.atMs);
-    const account = tables.groupAccounts.turn(key);
+    const account = tables.groupAccounts.rollOver(key);
     const isGiven = tables.consumerOffsets.giveAgain(key, command, min);
     if (isGiven && account !== null) account.replayed++;
     // This settles a message that was sent back. A dead letter that was not redelivered may be replayed again.

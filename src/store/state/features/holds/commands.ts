@@ -205,7 +205,7 @@ function countEnded(
   const topic = tables.topics.get(command.topic);
   if (topic === null || count === 0) return;
   if (atMs !== undefined) tables.calendar.pass(atMs);
-  tables.topicAccounts.turn(topic.number);
+  tables.topicAccounts.rollOver(topic.number);
   if (outcome === ROLLED_BACK) tables.topicAccounts.add(topic.number, 'rolledBack', count);
   if (outcome === RECALLED) tables.topicAccounts.add(topic.number, 'recalled', count);
   if (cause === undefined) return;

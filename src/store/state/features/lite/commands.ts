@@ -114,7 +114,7 @@ export const liteMove = defineCommand(liteMoveFormat, {
     const key = { topicNumber, group, queueId: LITE_QUEUE_ID };
     const { min } = tables.queues.range(topicNumber, LITE_QUEUE_ID);
     const occasion = occasionOf(tables, command, command.cause ?? 'reset', place);
-    const account = tables.groupAccounts.turn(key);
+    const account = tables.groupAccounts.rollOver(key);
     const moved = tables.consumerOffsets.moveOrder(key, { orderKey, from }, min);
     if (account !== null) countMoved(tables, key, account, moved, occasion);
     return { kind: 'liteMoved', waitingCount: moved.waitingCount };

@@ -56,7 +56,7 @@ export function applyMessage(
   }
 
   tables.calendar.pass(storeTimestampMs);
-  tables.topicAccounts.turn(topic.number);
+  tables.topicAccounts.rollOver(topic.number);
   if (!message.isHeld) tables.queues.dense.append(topic.number, queueId, queueOffset, message);
   if (tables.admin.featureLevel >= hashRuns.since) tables.hashes.begin();
   tables.messageList.append(topic.number, message, terms.read(bytes, view, message));

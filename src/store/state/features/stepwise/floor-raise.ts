@@ -150,7 +150,7 @@ class Raise {
     if (this.isKept) return false;
     // The first change of an account on a day reads all queues.
     const isOfToday = groupAccounts.get(key)?.period === calendar.present.period;
-    const account = groupAccounts.turn(key);
+    const account = groupAccounts.rollOver(key);
     assert(account !== null, 'a listed group has a book');
     countMoved(tables, key, account, { passed, rewoundCount: 0 }, this.#occasion);
     const droppedCount = consumerOffsets.dropBefore(key, QueueOffset(end));

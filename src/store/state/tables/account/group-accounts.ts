@@ -133,14 +133,14 @@ export class GroupAccountTable {
     this.#rows.put({ topicNumber, slot: PRESENT_SLOT, group, ...account });
     this.#names.get(topicNumber)?.add(group);
     topicAccounts.add(topicNumber, 'groupCount', 1);
-    this.turn(key);
+    this.rollOver(key);
   }
 
   /**
    * Call this before the group's offsets or deliveries change.
    * @returns null if the group has no account
    */
-  turn(key: AccountKey, gone = NONE_GONE): OpenAccount | null {
+  rollOver(key: AccountKey, gone = NONE_GONE): OpenAccount | null {
     const { period } = this.#sources.calendar.present;
     if (period === 0) return null;
     const last = this.#last;

@@ -64,7 +64,7 @@ export class TopicAccountTable {
    * Call this before the topic's queues or holds change. Counts of holds change only at the end of the entry.
    * @param goneCount messages that the current record has removed already
    */
-  turn(topicNumber: number, goneCount = 0): TopicAccountRow | null {
+  rollOver(topicNumber: number, goneCount = 0): TopicAccountRow | null {
     const account = this.get(topicNumber);
     const { period } = this.#sources.calendar.present;
     if (account === null || account.period === period) return account;
@@ -74,7 +74,7 @@ export class TopicAccountTable {
   }
 
   add(topicNumber: number, total: Total, count: number): void {
-    const account = this.turn(topicNumber);
+    const account = this.rollOver(topicNumber);
     if (account !== null && count !== 0)
       this.#put(topicNumber, { ...account, [total]: account[total] + count });
   }
