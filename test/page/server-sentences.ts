@@ -23,7 +23,7 @@ const FAILING = {
   'src/broker/group/': `topology/catalogue/catalogue.ts topology/catalogue/changes.ts topology/catalogue/copy.ts topology/catalogue/scoped-changes.ts
     topology/spans/handlers.ts core/leader/ admin/message-trace/ core/messages/queues.ts messaging/produce/earlier-stores.ts
     messaging/produce/send-message.ts topology/spans/fixed-reset.ts topology/spans/span-states.ts core/standby/ admin/questions.ts
-    admin/settings/ messaging/query/`,
+    admin/settings/ messaging/retention/topic-purger.ts messaging/query/`,
   'src/broker/cluster/':
     'fixed-views.ts leader-calls.ts placement.ts rule-versions.ts send-batcher.ts send-call.ts span-chains.ts',
   'src/broker/common/':

@@ -93,5 +93,6 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
   fixedTopicNotHere: '该 Broker 组没有固定主题“{topic}”。',
   sqlWrong: 'SQL 过滤条件的第 {position} 个字符有误，“{shown}”。此处应为：<expected>。',
   sqlTooLong: 'SQL 过滤条件有 {length} 个字符，上限为 {lengthMax}。',
+  purgeIncomplete: '主题“{topic}”只清空了一部分。请再次清空。',
   topicChangedMeanwhile: '主题“{topic}”在请求期间发生了变化。请重试。',
 };

@@ -211,5 +211,6 @@ export const TOPICS = {
     'The SQL filter is wrong at character {position}, "{shown}": <expected> is expected there.',
   ],
   sqlTooLong: ['illegalFilter', 'The SQL filter has {length} characters; the limit is {lengthMax}'],
+  purgeIncomplete: ['timeout', 'Topic "{topic}" is only partly purged. Repeat the purge.'],
   topicChangedMeanwhile: ['busy', 'Topic "{topic}" has changed during this request. Try again.'],
 } as const;

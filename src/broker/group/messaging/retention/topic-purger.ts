@@ -5,6 +5,7 @@
 
 import { assert } from '../../../../base/assert.ts';
 import { PhysicalOffset, type QueueOffset, type Term } from '../../../../base/units.ts';
+import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { worded } from '../../../../protocol/failures/reasons.ts';
 import { ACCOUNT_LIMITS } from '../../../../protocol/requests/account.ts';
 import {
@@ -20,11 +21,10 @@ import { maxRetentions } from '../../../../store/state/features/topics/topic-sta
 import { detailsOf } from '../../../../store/state/tables/admin/formats.ts';
 import { holdsByTime } from '../../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
-import {
-  BrokerError,
-  type PurgePlan,
-  type TopicPurgePlanRequest,
-  type TopicPurgeRequest,
+import type {
+  PurgePlan,
+  TopicPurgePlanRequest,
+  TopicPurgeRequest,
 } from '../../../common/broker-api.ts';
 import { HOLDS } from '../../../common/limits/produce.ts';
 import { checkTopicName, liteHomeOf } from '../../../common/names.ts';
@@ -210,7 +210,7 @@ export class TopicPurger {
       if (holdIds.length === 0) return;
       await this.#endHolds(topic, holdIds, reason, notes);
     }
-    throw new BrokerError('timeout', `Topic "${topic}" is only partly purged. Repeat the purge.`);
+    throw brokerError('purgeIncomplete', { topic });
   }
 
   /** Locks in the order of due times, so two purges cannot deadlock. */
