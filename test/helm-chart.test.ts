@@ -138,13 +138,14 @@ test('groupCount names the broker groups as a cluster file does', { skip }, () =
 
 test('a production cluster keeps unconsumed messages', () => {
   equal(settingsOf(manifestsIn(PRODUCTION)).broker['keep-unconsumed'], true);
-  notEqual(settingsOf(manifestsIn(OPEN)).broker['keep-unconsumed'], true);
+  equal(settingsOf(manifestsIn(OPEN)).broker['keep-unconsumed'], true);
 });
 
 test('the setting keep-unconsumed overrides keepUnconsumed', { skip }, () => {
   const values = { broker: { settings: { 'keep-unconsumed': false } } };
   equal(template(values).stdout.match(/KEEP_UNCONSUMED/g)?.length, 1);
   equal(settingsWith(values).broker['keep-unconsumed'], false);
+  equal(settingsWith({ keepUnconsumed: false }).broker['keep-unconsumed'], false);
 });
 
 test('helm lint finds nothing', { skip }, () => {

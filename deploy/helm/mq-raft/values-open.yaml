@@ -2,4 +2,3 @@
 access: { mode: local-admin }
 tls: { mode: permissive, clientAuth: "off", secret: "" }
 requireSecurity: false
-keepUnconsumed: false

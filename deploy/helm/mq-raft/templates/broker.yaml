@@ -110,8 +110,8 @@ spec:
             {{- if $.Values.requireSecurity }}
             - { name: MQ_RAFT_BROKER_REQUIRE_SECURITY, value: "true" }
             {{- end }}
-            {{- if and $.Values.keepUnconsumed (not (hasKey $broker.settings "keep-unconsumed")) }}
-            - { name: MQ_RAFT_BROKER_KEEP_UNCONSUMED, value: "true" }
+            {{- if not (hasKey $broker.settings "keep-unconsumed") }}
+            - { name: MQ_RAFT_BROKER_KEEP_UNCONSUMED, value: {{ $.Values.keepUnconsumed | quote }} }
             {{- end }}
             {{- range $key, $value := $broker.settings }}
             {{- if regexMatch "^(access-(mode|key-file)|tls-(mode|client-auth|cert|key|ca)|require-security|(node|cluster|group)-id|members|join|token|dir|namesrv|(advertise-)?(grpc|remoting|raft|http))$" ($key | lower | replace "_" "-") }}
