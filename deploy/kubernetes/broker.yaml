@@ -100,6 +100,7 @@ spec:
             - { name: MQ_RAFT_BROKER_ACCESS_MODE, value: local-admin }
             - { name: MQ_RAFT_BROKER_ACCESS_KEY_FILE, value: /etc/mq-raft/access.key }
             - { name: MQ_RAFT_CREDENTIALS, value: /etc/mq-raft/access.key }
+            - { name: MQ_RAFT_BROKER_KEEP_UNCONSUMED, value: "true" }
             # For the broker, and for the command line in the pod.
             - name: MQ_RAFT_BROKER_NAMESRV
               value: mq-raft-namesrv-0.mq-raft-namesrv:9876,mq-raft-namesrv-1.mq-raft-namesrv:9876
