@@ -15,7 +15,6 @@ import {
   CLIENT_SILENCE_MS_MAX,
   CLIENT_STREAMS,
   CLIENT_SWEEP_MS,
-  CLIENTS_ALIKE_MS_MAX,
 } from '../limits.ts';
 import { CODE, StatusError } from '../status-codes.ts';
 import { BackgroundCalls } from './background-calls.ts';
@@ -101,9 +100,18 @@ test('threads of a Node process that have one client id are two senders', () => 
     return [first, second].map(({ peer }) => registry.senderOf({ ...CALLER, peer }));
   };
   deepEqual(sendersFor(LANGUAGE.nodeJs, 0), ['c 10.0.0.1:1', 'c 10.0.0.1:2']);
-  // The first one is a connection that broke unnoticed.
-  deepEqual(sendersFor(LANGUAGE.nodeJs, CLIENTS_ALIKE_MS_MAX), ['c', 'c']);
+  deepEqual(sendersFor(LANGUAGE.nodeJs, 60_000), ['c 10.0.0.1:1', 'c 10.0.0.1:2']);
   deepEqual(sendersFor(LANGUAGE.python, 0), ['c', 'c']);
+});
+
+test('a Node client that connects again after its stream has ended is one sender', () => {
+  const { registry } = setUp();
+  const [first, second] = [aStream('10.0.0.1:1'), aStream('10.0.0.1:2')];
+  registry.streamOpened('c', first);
+  registry.streamClosed('c', first);
+  registry.streamOpened('c', second);
+  registry.settingsChanged('c', second, { ...SETTINGS, userAgent: { language: LANGUAGE.nodeJs } });
+  equal(registry.senderOf({ ...CALLER, peer: '10.0.0.1:2' }), 'c');
 });
 
 test('a Node client that comes here in place of a dead node, too, is one sender', () => {

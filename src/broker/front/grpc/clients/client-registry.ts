@@ -27,7 +27,6 @@ import {
   CLIENT_SILENCE_MS_MAX,
   CLIENT_STREAMS,
   CLIENT_SWEEP_MS,
-  CLIENTS_ALIKE_MS_MAX,
 } from '../limits.ts';
 import { storageName } from '../resource-names.ts';
 import { CODE, StatusError } from '../status-codes.ts';
@@ -78,8 +77,8 @@ export interface LiveConsumer extends LiveClient {
 
 interface Client {
   readonly id: string;
-  /** The client's streams, each with the time at which it was opened. */
-  readonly streams: Map<ClientStream, number>;
+  /** Oldest first. */
+  readonly streams: Set<ClientStream>;
   /** Two connections began to use this client id at the same time. */
   isShared: boolean;
   settings: Settings | null;
@@ -187,13 +186,13 @@ export class ClientRegistry {
   lostLiteTopic(clientId: string, liteTopic: string): boolean {
     const client = this.#clients.get(clientId);
     if (client === undefined || isLiteClient(client.settings) !== true) return false;
-    return [...client.streams.keys()].reverse().some((stream) => stream.unsubscribeLite(liteTopic));
+    return [...client.streams].reverse().some((stream) => stream.unsubscribeLite(liteTopic));
   }
 
   /** The clients that have an open stream and have sent their settings, each with its newest stream. */
   *live(): Generator<LiveClient> {
     for (const { id: clientId, streams, settings } of this.#clients.values()) {
-      const stream = [...streams.keys()].at(-1);
+      const stream = [...streams].at(-1);
       if (stream !== undefined && settings !== null) yield { clientId, settings, stream };
     }
   }
@@ -221,7 +220,7 @@ export class ClientRegistry {
 
   /** Tries the streams of such producers in turn, until `ask` returns true. */
   askProducer(topic: string, among: Producers, ask: (stream: ClientStream) => boolean): boolean {
-    const isAsked = ({ streams }: Client) => [...streams.keys()].reverse().some(ask);
+    const isAsked = ({ streams }: Client) => [...streams].reverse().some(ask);
     return this.#indexOf(among).nextRoundRobin(topic, isAsked) !== null;
   }
 
@@ -238,7 +237,7 @@ export class ClientRegistry {
     const isRecent = client.heardAtMs - client.streamsToldAtMs < CLIENT_STREAMS.heartbeatPeriodMs;
     if (isRecent && client.streams.size >= CLIENT_STREAMS.manyCount) return;
     client.streamsToldAtMs = client.heardAtMs;
-    for (const stream of client.streams.keys()) stream.onHeartbeat();
+    for (const stream of client.streams) stream.onHeartbeat();
   }
 
   /** @throws StatusError when the client has too many streams. */
@@ -249,14 +248,11 @@ export class ClientRegistry {
       const limit = `This client id is at its limit of ${countMax} Telemetry streams.`;
       throw new StatusError(CODE.tooManyRequests, `${limit} Give each client its own id.`);
     }
-    const nowMs = this.#clock.monotonicMs();
-    client.isShared ||= client.streams.size >= manyCount;
-    for (const [{ peer, wanted }, openedAtMs] of client.isShared ? [] : client.streams) {
-      // An old stream may be left over from a connection that broke unnoticed.
-      const isAlike = nowMs - openedAtMs < CLIENTS_ALIKE_MS_MAX;
-      if (peer !== stream.peer && wanted === stream.wanted && isAlike) client.isShared = true;
-    }
-    client.streams.set(stream, nowMs);
+    // The other stream may be left over from a connection that broke unnoticed. That costs a duplicate, never a message.
+    const isAlike = ({ peer, wanted }: ClientStream) =>
+      peer !== stream.peer && wanted === stream.wanted;
+    client.isShared ||= client.streams.size >= manyCount || [...client.streams].some(isAlike);
+    client.streams.add(stream);
     client.streamlessLease?.resize(0);
     client.streamlessLease = null;
     this.#leases.set(stream, this.#settingsBytes.lease(stream.holder));
@@ -306,7 +302,7 @@ export class ClientRegistry {
     this.#sweepTimer.cancel();
     for (const client of this.#clients.values()) {
       client.goneTimer?.cancel();
-      for (const stream of client.streams.keys()) stream.end();
+      for (const stream of client.streams) stream.end();
     }
     this.#clients.clear();
   }
@@ -324,7 +320,7 @@ export class ClientRegistry {
   #remember(clientId: string, holder: Holder): Client {
     const client: Client = {
       id: clientId,
-      streams: new Map(),
+      streams: new Set(),
       isShared: false,
       settings: null,
       settingsFrom: null,
