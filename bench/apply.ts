@@ -46,7 +46,7 @@ interface Applied {
 }
 
 const directory = mkdtempSync(join(tmpdir(), 'mq-raft-bench-'));
-const kv = new LmdbKvStore(directory);
+const kv = new LmdbKvStore(directory, { durableCommits: false, addsChecksums: () => true });
 const state = await openDerivedState({ kv, durableIndexMax: LogIndex(0), onEvent: () => {} });
 try {
   const log = new TestLog();

@@ -131,3 +131,12 @@ export const QUEUE_RUNS_MAX = 16_384;
 
 /** A held message that was passed on is remembered this long, for a restore from backups that end this far apart. */
 export const PASSED_KNOWN_MS = 24 * 60 * 60 * 1_000;
+
+/** See kv/row-checksums.ts. */
+export const ROW_CHECKSUMS = {
+  /** Each commit gives checksums to this many old rows. They are read on the event loop, and may not be in memory. */
+  stepRowsMax: 2_048,
+  stepSizeBytesMax: 256 * KIB,
+  /** A commit with more takes further memory, which is not kept. */
+  reusedSizeBytesMax: 8 * MIB,
+} as const;

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
@@ -10,10 +10,12 @@ import { InvariantError } from '../../base/assert.ts';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { LogIndex, QueueOffset } from '../../base/units.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
+import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { DerivedDirectory } from './derived-directory.ts';
 import type { DerivedState } from './derived-state.ts';
 import { WITHOUT_ORDER } from './features/consumers/commands.ts';
 import { LmdbKvStore } from './kv/lmdb-kv-store.ts';
+import { BORDER_KEY } from './kv/row-checksums.ts';
 import { type DerivedEvent, openDerivedState } from './open-derived-state.ts';
 
 const DISK = new NodeDisk({ keepsFilesOpen: true });
@@ -105,6 +107,30 @@ async function dumpOf(directory: string): Promise<readonly string[]> {
   await store.close();
   return rows;
 }
+
+test('rows get checksums at their feature level, and one that differs is rebuilt', async (t) => {
+  const home = await Home.create(t);
+  const log = busyLog();
+  const path = join(home.numbered(1), 'data.mdb');
+  const run = async () => {
+    const state = await home.open(log);
+    replay(state, log);
+    await state.close();
+    return readFile(path);
+  };
+  assert.equal((await run()).includes(BORDER_KEY, 0, 'latin1'), false);
+  const line = { atMs: 1, actor: '', action: '', phase: '', planHash: '', details: '' };
+  const deed = { kind: 'setFeatureLevel', level: LEVEL_OF.rowChecksums } as const;
+  log.append({ kind: 'admin', deed, line: { ...line, configIndex: LogIndex(0) } });
+  const file = await run();
+  const rows = await dumpOf(home.numbered(1));
+  const name = Buffer.from('\0\x06orders');
+  for (let at = file.indexOf(name); at >= 0; at = file.indexOf(name, at + 1)) file[at + 7]! ^= 1;
+  await writeFile(path, file);
+  await run();
+  assert.deepEqual(home.setAside, ['unreadable']);
+  assert.deepEqual(await dumpOf(home.numbered(2)), rows);
+});
 
 test('a database that was deleted is rebuilt byte for byte', async (t) => {
   const home = await Home.create(t);

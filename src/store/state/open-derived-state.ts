@@ -13,6 +13,7 @@ import type { TaskProgress } from '../../base/task-progress.ts';
 import type { LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
+import { LEVEL_OF } from '../../protocol/level-of.ts';
 import { NewerRecord } from '../../protocol/wire/newer-record.ts';
 import type { ApplyRules } from './apply-rules.ts';
 import { DerivedDirectory } from './derived-directory.ts';
@@ -116,17 +117,16 @@ async function openIn(
   if (refusal !== null)
     return { kind: 'unusable', why: 'unreadable', details: refusal, store: null };
   // Damage that is met while opening sets the database aside at once.
-  let isInUse = false;
+  let inUse: DerivedState | null = null;
   const onDamage = (error: FatalError): void => {
-    if (isInUse)
+    if (inUse !== null)
       onEvent({ kind: 'databaseDamaged', error, markPath: directory.damageMarkOf(number) });
   };
   const afterClose = () => guard.closed();
-  const opened = tryOpen(
-    options,
-    () => new LmdbKvStore(path, { durableCommits: false, disk, onDamage, afterClose }),
-  );
-  isInUse = opened.kind === 'ready';
+  const addsChecksums = () => inUse !== null && inUse.admin.featureLevel >= LEVEL_OF.rowChecksums;
+  const storeOptions = { durableCommits: false, disk, onDamage, afterClose, addsChecksums };
+  const opened = tryOpen(options, () => new LmdbKvStore(path, storeOptions));
+  if (opened.kind === 'ready') inUse = opened.state;
   await guard.end();
   if (opened.kind !== 'ready') await opened.store?.close();
   return orThrowNewer(opened);

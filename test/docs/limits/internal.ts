@@ -18,6 +18,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     MEMBER_FILTERS.recordedLengthMax MEMBER_FILTERS.takeoverMsMax MEMBER_FILTERS.tellPeriodMs
     USER_LIMITS.usersPerResealMax`,
   'broker/group/messaging/once/limits.ts': 'ONCE',
+  'store/state/limits.ts': 'ROW_CHECKSUMS',
   'namesrv/limits.ts': 'DISMISS_MS_MAX PROBE_SILENCE_MS_MAX PUNCTUAL_SILENCE_MS_MAX',
   'cli/user/login.ts': 'SIGN_IN_MS_MAX',
   'io/node/oidc/oidc-client.ts':

@@ -5,8 +5,12 @@ import type { LogIndex, Term } from '../../../base/units.ts';
 import { DiskError } from '../../../io/disk.ts';
 import { linkedDirectory } from '../../state/derived-link.ts';
 import { TABLE } from '../../state/kv/key-codec.ts';
+import { BORDER_KEY, verifiedValue } from '../../state/kv/row-checksums.ts';
 import { decodeMeta } from '../../state/meta-row.ts';
 import { type DatabaseRow, databaseRow } from './lmdb-file.ts';
+
+const INVALID_ROW = 'its progress row is invalid';
+
 import type { ReadDisk } from './read-disk.ts';
 
 export type AppliedView =
@@ -67,15 +71,19 @@ async function appliedIn(disk: ReadDisk, path: string): Promise<AppliedView> {
     }
     return { kind: 'applied', index: meta.appliedIndex, term: meta.appliedTerm };
   } catch (error) {
-    // The file has no checksums, so damage can produce a number beyond 2^53.
+    // In a row without a checksum, damage can produce a number beyond 2^53.
     if (!(error instanceof InvariantError)) throw error;
-    return { kind: 'unreadable', why: 'its progress row is invalid' };
+    return { kind: 'unreadable', why: INVALID_ROW };
   }
 }
 
 async function metaRow(disk: ReadDisk, path: string): Promise<DatabaseRow> {
   try {
-    return await databaseRow(disk, path, Buffer.from(TABLE.meta, 'latin1'));
+    const rowAt = (key: string) => databaseRow(disk, path, Buffer.from(key, 'latin1'));
+    const [row, border] = [await rowAt(TABLE.meta), await rowAt(BORDER_KEY)];
+    if (!('value' in row) || border.kind === 'absent') return row;
+    const value = verifiedValue(TABLE.meta, row.value);
+    return value === null ? { kind: 'unreadable', why: INVALID_ROW } : { ...row, value };
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     return { kind: 'unreadable', why: error.message };

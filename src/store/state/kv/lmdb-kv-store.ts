@@ -22,6 +22,14 @@ import {
   ViewRevoked,
 } from './kv-store.ts';
 import { type FailureOptions, LmdbFailures } from './lmdb-failures.ts';
+import {
+  BORDER_KEY,
+  ChecksumWriter,
+  hasChecksum,
+  NO_CHECKSUMS,
+  nextConversion,
+  verifiedValue,
+} from './row-checksums.ts';
 
 /** Keys are binary strings (kv-store.ts): one byte per character, no other encoding. */
 const keyEncoder = {
@@ -69,6 +77,8 @@ export interface LmdbOptions extends FailureOptions {
    * durable as a whole before it is used.
    */
   readonly durableCommits: boolean;
+  /** Asked at each commit: whether it gives checksums to more rows (row-checksums.ts). Rows that have one keep it. */
+  readonly addsChecksums?: () => boolean;
   /** For tests: production leaves it out. */
   readonly firstMapSizeBytes?: number;
   /** For tests. */
@@ -79,6 +89,8 @@ export interface LmdbOptions extends FailureOptions {
 
 type Database = RootDatabase<Uint8Array, string>;
 type Cursor = Iterator<KvRow>;
+/** The value of a stored row. @throws FatalError if its checksum differs */
+type Unwrap = (key: KvKey, stored: Uint8Array) => Uint8Array;
 
 export class LmdbKvStore implements KvStore {
   readonly #options: LmdbOptions;
@@ -87,6 +99,11 @@ export class LmdbKvStore implements KvStore {
   /** The open views, each with the time at which it is revoked. */
   readonly #views = new Map<LmdbView, number>();
   readonly #cursors = new Set<Cursor>();
+  readonly #checksums = new ChecksumWriter();
+  /** Where checksums end after the last finished commit; null until the first read. */
+  #knownBorder: KvKey | null = null;
+  /** Where they end after the running commit. Reads can see the commit before it resolves. */
+  #nextBorder = NO_CHECKSUMS;
   #hasLastCommitFailed = false;
   #closing: Promise<void> | null = null;
 
@@ -103,15 +120,27 @@ export class LmdbKvStore implements KvStore {
   get(key: KvKey): Uint8Array | null {
     this.#failures.requireNone();
     try {
-      return this.#database.getBinary(key) ?? null;
+      const stored = this.#database.getBinary(key);
+      return stored === undefined ? null : this.#unwrap(key, stored);
     } catch (error) {
       throw this.#failures.ofRead(error);
     }
   }
 
   range(from: KvKey, to: KvKey): Generator<KvRow> {
-    return rowsOf(this.#database, { from, to, within: {} }, this.#failures, this.#cursors);
+    const range = { from, to, within: {}, unwrap: this.#unwrap };
+    return rowsOf(this.#database, range, this.#failures, this.#cursors);
   }
+
+  get #border(): KvKey {
+    this.#knownBorder ??= borderOf(this.#database, {}, this.#failures);
+    return this.#knownBorder;
+  }
+
+  readonly #unwrap: Unwrap = (key, stored) => {
+    if (hasChecksum(key, this.#border)) return requireVerified(key, stored, this.#failures);
+    return hasChecksum(key, this.#nextBorder) ? (verifiedValue(key, stored) ?? stored) : stored;
+  };
 
   async warm(keys: readonly KvKey[]): Promise<void> {
     this.#failures.requireNone();
@@ -124,16 +153,27 @@ export class LmdbKvStore implements KvStore {
     this.#revokeOldViews();
     this.#releaseCursors();
     const before = this.#lastTransaction();
+    const isConverting = this.#border !== END_KEY && this.#options.addsChecksums?.() === true;
+    const conversion = isConverting ? nextConversion(this, this.#border) : null;
+    const border = conversion?.border ?? this.#border;
+    this.#nextBorder = border;
+    this.#checksums.clear();
+    const write = (value: Uint8Array | null, key: KvKey | ByteBuilder): void => {
+      // Only `keyEncoder` looks at the key, and it takes both forms.
+      if (value === null) this.#database.remove(key as KvKey);
+      else if (!hasChecksum(key, border)) this.#database.put(key as KvKey, value);
+      else this.#database.put(key as KvKey, this.#checksums.stored(key, value));
+    };
     // A batch is one transaction, and the promise of the batch is the one of its commit.
     const committed = this.#database.batch(() => {
-      changes.forEach((value, key) => {
-        // Only `keyEncoder` looks at the key, and it takes both forms.
-        if (value === null) this.#database.remove(key as KvKey);
-        else this.#database.put(key as KvKey, value);
-      });
+      conversion?.rows.forEach(write);
+      changes.forEach(write);
     });
     try {
       await committed;
+      // A cursor that was opened meanwhile would show rows from before the new border.
+      if (conversion !== null) this.#releaseCursors();
+      this.#knownBorder = border;
       this.#hasLastCommitFailed = false;
     } catch (error) {
       this.#hasLastCommitFailed = true;
@@ -237,6 +277,7 @@ class LmdbView implements KvView {
   readonly #onClosed: () => void;
   #transaction: Transaction | null;
   #revoked: ViewRevoked | null = null;
+  #border: KvKey | null = null;
 
   constructor(database: Database, failures: LmdbFailures, onClosed: () => void) {
     this.#database = database;
@@ -248,7 +289,8 @@ class LmdbView implements KvView {
   get(key: KvKey): Uint8Array | null {
     const transaction = this.#open();
     try {
-      return this.#database.get(key, { transaction }) ?? null;
+      const stored = this.#database.get(key, { transaction });
+      return stored === undefined ? null : this.#unwrap(key, stored);
     } catch (error) {
       throw this.#failures.ofRead(error);
     }
@@ -256,8 +298,13 @@ class LmdbView implements KvView {
 
   *range(from: KvKey, to: KvKey): Generator<KvRow> {
     const within = { transaction: this.#open() };
-    yield* rowsOf(this.#database, { from, to, within }, this.#failures);
+    yield* rowsOf(this.#database, { from, to, within, unwrap: this.#unwrap }, this.#failures);
   }
+
+  readonly #unwrap: Unwrap = (key, stored) => {
+    this.#border ??= borderOf(this.#database, { transaction: this.#open() }, this.#failures);
+    return hasChecksum(key, this.#border) ? requireVerified(key, stored, this.#failures) : stored;
+  };
 
   close(): void {
     this.#transaction?.done();
@@ -278,10 +325,27 @@ class LmdbView implements KvView {
   }
 }
 
+function requireVerified(key: KvKey, stored: Uint8Array, failures: LmdbFailures): Uint8Array {
+  const value = verifiedValue(key, stored);
+  if (value === null) throw failures.damaged('the checksum of a row differs');
+  return value;
+}
+
+function borderOf(database: Database, within: Range['within'], failures: LmdbFailures): KvKey {
+  try {
+    const stored = database.get(BORDER_KEY, within);
+    if (stored === undefined) return NO_CHECKSUMS;
+    return Buffer.from(requireVerified(BORDER_KEY, stored, failures)).toString('latin1');
+  } catch (error) {
+    throw failures.ofRead(error);
+  }
+}
+
 interface Range {
   readonly from: KvKey;
   readonly to: KvKey;
   readonly within: Pick<RangeOptions, 'transaction'>;
+  readonly unwrap: Unwrap;
 }
 
 /**
@@ -311,9 +375,11 @@ function* rowsOf(
       const row = step.value;
       const isInOrder = previous === null ? row.key >= from : row.key > previous;
       if (!isInOrder) throw failures.damaged('its keys are out of order');
+      // Verified first, because a flipped bit may have moved the key out of the range.
+      const value = range.unwrap(row.key, row.value);
       if (row.key >= to) return;
       previous = row.key;
-      yield row;
+      yield { key: row.key, value };
       if (!open.has(cursor)) cursor = cursorAt(`${previous}\x00`);
     }
     open.delete(cursor);
