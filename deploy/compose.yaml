@@ -22,8 +22,8 @@ x-broker: &broker
     MQ_RAFT_BROKER_DIR: /data/broker
     MQ_RAFT_BROKER_RAFT: 0.0.0.0:10912
     MQ_RAFT_BROKER_HTTP: 0.0.0.0:9910
-    # Administer with: docker compose -f deploy/compose.yaml exec n1 mq-raft ...
-    MQ_RAFT_BROKER_ADMIN_FROM: brokers
+    # No credentials. The raft port is not published; administer with: docker compose -f deploy/compose.yaml exec n1 mq-raft ...
+    MQ_RAFT_BROKER_ACCESS_MODE: "off"
     MQ_RAFT_BROKER_AUTO_CREATE_TOPICS: "true"
 
 x-namesrv: &namesrv

@@ -34,8 +34,7 @@ function assertStarts(what: string, args: readonly string[], variables: Variable
   const start = settleServer(BROKER_SETTINGS, args, variables);
   ok(start.kind === 'settled', `${what}: ${JSON.stringify(start)}`);
   deepEqual(brokerProblems(start.values), [], what);
-  const { 'access-mode': mode, 'admin-from': adminFrom } = start.values;
-  ok(mode === 'local-admin' || adminFrom.length > 0, `${what} accepts remote administration`);
+  ok(start.origins.get('access-mode')?.kind !== 'default', `${what} chooses no access mode`);
 }
 
 test('the brokers of the compose file have settings that they take', () => {

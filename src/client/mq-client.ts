@@ -94,14 +94,6 @@ export class MqClient extends RoutingClient {
     return (await this.route({ kind: 'topicPut', topic, queueCount }, options)).created;
   }
 
-  async topicSet(
-    topic: string,
-    minRetentionMs: number,
-    options: CallOptions = {},
-  ): Promise<TopicDescription> {
-    return (await this.route({ kind: 'topicSet', topic, minRetentionMs }, options)).topic;
-  }
-
   /**
    * `latest` moves between calls, so repeat only an offset that a dry run has returned.
    *

@@ -50,8 +50,9 @@ export const accessSettings = {
     value: ACCESS_MODES.join('|'),
     schema: z.enum(ACCESS_MODES, { error: `must be one of ${ACCESS_MODES.join(', ')}` }),
     standard: 'off',
+    standardText: 'off; a new broker that listens beyond loopback has no default',
     help: 'whether callers are authenticated and limited to their permissions',
-    more: 'off: no credentials are needed. observe: the same, and `mq-raft acl report` lists what enforce would refuse. enforce: every request needs an identity and a permission. local-admin: messaging is open, and administration from other machines needs a user. docs/access.md describes how to switch without an outage.',
+    more: 'off: no credentials are needed, so the network must be trusted. observe: the same, and `mq-raft acl report` lists what enforce would refuse. enforce: every request needs an identity and a permission. local-admin: messaging is open, and administration from other machines needs a user. docs/access.md describes how to switch without an outage.',
     example: 'enforce',
   }),
   'access-key-file': setting({
@@ -104,7 +105,8 @@ export const accessSettings = {
         ),
     ),
     standard: [],
-    standardText: 'this machine; for the requests of version 0.1.0 on the raft port, every machine',
+    standardText:
+      "this machine; with access-mode off or observe, also the brokers' machines on the raft port",
     help: 'networks that may administer this node without credentials',
     more: 'Networks apply to every port, and this machine is always included. The word `brokers` admits the machines of all brokers of the cluster on the raft port. A list without that word also restricts replication, so it must cover all brokers unless access-key-file is set. Ignored by access-mode enforce.',
     example: 'brokers,10.9.0.7',

@@ -33,7 +33,8 @@ dir: /var/lib/mq-raft/n1
 grpc: 0.0.0.0:8081
 raft: 0.0.0.0:10912
 http: 0.0.0.0:9910
-admin-from: [brokers]
+access-mode: local-admin
+access-key-file: /etc/mq-raft/access.key
 advertise-grpc: mq1.example.com:8081
 namesrv: [10.0.0.1:9876, 10.0.0.2:9876]
 \`\`\`

@@ -229,7 +229,7 @@ export const CLUSTER_SETTINGS = {
     // A name server drops a dead leader after 2 minutes, and clients learn that 30 s later.
     standard: 300,
     help: 'how long a node without a leader serves pulls and searches; 0 disables',
-    more: 'An isolated node does not learn of revoked permissions or deleted topics for this long.',
+    more: 'An isolated node does not learn of deleted topics for this long. With access-mode enforce, it serves users only routes after 10 seconds.',
     example: '3600',
   }),
   'name-servers': words({

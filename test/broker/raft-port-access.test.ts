@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import type { AccessGate } from '../../src/broker/front/access/access-gate.ts';
 import { isOperation } from '../../src/broker/front/access/enforcement.ts';
 import { authorizedReply } from '../../src/broker/front/access/grpc-principal.ts';
+import { forNodes } from '../../src/node/broker/ports/peer-port.ts';
 import { ADMIN_CALLS } from '../../src/protocol/admin/admin.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';
@@ -17,10 +18,6 @@ type Form = RequestForm<AnyMessage, AnyMessage>;
 const [BROKER, OUTSIDER] = ['10.0.0.2', '10.0.0.5'];
 const FORMS: readonly Form[] = [...BROKER_CALLS.requests, ...ADMIN_CALLS.requests];
 const ADMINISTRATION = FORMS.filter((form) => isOperation(form.needsOf(emptyRequest(form))));
-/** The administration of version 0.1.0. This list must never grow. */
-const RELEASED =
-  `topicPut topicDelete groupPut clientSeen clientGone resetOffset topicSet add promote remove replace
-  transfer drain undrain snapshot scrub finalizeFeatures unlock rollingRestart`.split(/\s+/);
 
 function emptyRequest({ kind, fields }: Form): AnyMessage {
   const values = Object.entries(fields).map(([name, { type }]) => [
@@ -51,19 +48,15 @@ async function refusedKinds(gate: AccessGate, ip: string): Promise<readonly stri
 const ALL = ADMINISTRATION.map(({ kind }) => kind);
 
 for (const accessMode of ['off', 'observe'] as const) {
-  test(`${accessMode}: an outsider is refused all administration newer than 0.1.0`, async () => {
+  test(`${accessMode}: an outsider is refused all administration`, async () => {
     const { access } = await openBroker({ accessMode });
-    const refused = await refusedKinds(access, OUTSIDER);
-    deepEqual(
-      refused,
-      ALL.filter((kind) => !RELEASED.includes(kind)),
-    );
-    for (const kind of ['userChange', 'accessPut', 'quotaPut', 'topicPurge', 'auditSearch'])
-      ok(refused.includes(kind), kind);
+    deepEqual(await refusedKinds(access, OUTSIDER), ALL);
+    for (const kind of ['topicDelete', 'resetOffset', 'add', 'userChange', 'topicPurge'])
+      ok(ALL.includes(kind), kind);
     for (const ip of [BROKER, '127.0.0.1']) deepEqual(await refusedKinds(access, ip), []);
   });
 
-  test(`${accessMode}: admin-from brokers closes the rest, but not replication`, async () => {
+  test(`${accessMode}: admin-from adds networks, and with brokers does not restrict replication`, async () => {
     const adminFrom = [parseAddressRange('10.9.0.0/24')!];
     const { access } = await openBroker({
       accessMode,
@@ -98,4 +91,17 @@ test("a broker's address does not replace credentials where they are required", 
     await refusedKinds(enforced.access, BROKER),
     FORMS.map(({ kind }) => kind).filter((kind) => !WITH_OWN_PROOF.includes(kind)),
   );
+});
+
+test('by default, only the machines of brokers take backups', async () => {
+  const { access } = await openBroker();
+  access.recogniseBrokers({ has: async (from) => from === BROKER });
+  const outcomeFor = (ip: string) =>
+    new Promise((resolve) => {
+      const implementation = { read: () => resolve('served') };
+      const { read } = forNodes(access, { definition: {}, implementation, isForOperators: true });
+      const call = { metadata: { get: () => [] }, getPeer: () => `${ip}:1`, on: () => {} };
+      Reflect.apply(read!, null, [{ ...call, emit: () => resolve('refused') }]);
+    });
+  deepEqual([await outcomeFor(OUTSIDER), await outcomeFor(BROKER)], ['refused', 'served']);
 });

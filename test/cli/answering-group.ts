@@ -158,7 +158,8 @@ function brokerAnswer(request: BrokerRequest, address: string): BrokerReply {
       return answered({ kind: 'discardsPlanned', discards: [] });
     case 'resetOffset':
       return answered({ kind: 'offsetReset', queues: [aReset] });
-    case 'topicSet':
+    case 'topicChange':
+      return answered({ kind: 'topicChanged', created: request.mayCreate, topic: orders });
     case 'topicDescribe':
       return answered({ kind: 'topic', topic: orders });
     case 'groupChange':

@@ -182,7 +182,7 @@ test('restore makes a directory for each member and prints the lines that start 
   );
   match(lines[0]!, /--dir \/new\/m1 --raft 10\.0\.0\.1:10912/);
   match(lines[0]!, /--grpc 0\.0\.0\.0:8081 --http 0\.0\.0\.0:9910$/);
-  match(terminal.stderr.text, /Any machine/);
+  match(terminal.stderr.text, /only from: brokers/);
   match(terminal.stderr.text, /Add --namesrv/);
   equal(await terminal.run(...args), 4);
   match(terminal.stderr.text, /\/new\/m1 is not empty/);

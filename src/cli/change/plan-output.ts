@@ -251,6 +251,8 @@ export function ticketText(
     ...(serving.advertise === null ? [] : [`    ${serving.advertise} \\`]),
     ...(serving.nameServers === null ? [] : [`    ${serving.nameServers} \\`]),
     ...(ticket.adminFrom === undefined ? [] : [`    --admin-from ${ticket.adminFrom} \\`]),
+    // A group without a cluster key can have no other mode, and a new broker must be given one.
+    ...(protection?.hasKey === true ? [] : ['    --access-mode off \\']),
     ...securityFlags(protection, nodeId).map((flags) => `    ${flags} \\`),
     `    --dir /var/lib/mq-raft/${nodeId}`,
     '',

@@ -210,15 +210,16 @@ test('repair --status ends with 8 while a node repairs', async () => {
 
 const INIT = ['init', '--voters', 'n1=a:10912,n2=b:10912,n3=c:10912', '--cluster-id', 'pay'];
 
-test('init restricts administration only when asked, and says which it did', async () => {
+test('init chooses an access mode, and says who may administer', async () => {
   for (const [flags, setting, note] of [
-    [[], /^# admin-from/m, /Any machine/],
+    [[], /^# admin-from/m, /only from: brokers/],
     [['--admin-from', 'Brokers'], /^admin-from: \["brokers"\]/m, /only from: brokers/],
     [['--admin-from', '10.9.0.0/24'], /^admin-from: \["brokers", "10.9.0.0\/24"\]/m, /only from/],
   ] as const) {
     const group = new MemoryGroup();
     equal(await group.run(...INIT, '--out', '/etc/mq', ...flags), 0);
     match(group.terminal.files.get('/etc/mq/n1.yaml') ?? '', setting);
+    match(group.terminal.files.get('/etc/mq/n1.yaml') ?? '', /^access-mode: "off"$/m);
     match(group.terminal.stderr.text, note);
   }
 });

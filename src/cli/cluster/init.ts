@@ -138,13 +138,16 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
     });
   }
   for (const broker of isDryRun ? [] : brokers) {
-    const text = brokerConfigText(broker, `${broker.nodeId}.yaml`, adminFromText(adminFrom));
+    const text = brokerConfigText(broker, `${broker.nodeId}.yaml`, accessText(adminFrom));
     files.write(pathOf(broker.nodeId), text, FILE_MODE);
   }
   if (output === 'json') print(jsonLine({ kind: 'init', isDryRun, files: planned }));
   else print(planned.map(({ path }) => `${isDryRun ? 'would write ' : ''}${path}\n`).join(''));
   if (isDryRun) return CLI_EXIT.ok;
   note(`\nCopy each file to its machine, then on each:\n  mq-raft-broker --config FILE`);
+  note(
+    'The files have access-mode off, which needs a trusted network. --production enforces access control.',
+  );
   note(adminSourcesNote(adminFrom));
   note(`When all run:  mq-raft status --endpoints ${voters[0]?.raftAddress}`);
   return CLI_EXIT.ok;
@@ -219,8 +222,10 @@ function sitesOf(
   throw usageError(`${flag} must name each founder once`, `name ${nodeIds.join(', ')}`);
 }
 
-function adminFromText(adminFrom: readonly string[]): string {
-  return `# Machines that may administer without credentials. Add your operators' networks, such as 10.9.0.0/24.
-# Addresses are not authentication: on an untrusted network, enable access control (docs/access.md).
+function accessText(adminFrom: readonly string[]): string {
+  return `# off is for a trusted network: anybody may send and consume, and nothing stops a program that poses as a broker.
+# Elsewhere use enforce or local-admin, with access-key-file (docs/access.md).
+access-mode: "off"
+# Machines that may administer without credentials. Add your operators' networks, such as 10.9.0.0/24.
 ${adminFrom.length === 0 ? '# admin-from: [brokers]' : `admin-from: ["${adminFrom.join('", "')}"]`}`;
 }

@@ -1,13 +1,10 @@
-/**
- * The `--admin-from` option of the commands that set up a group. It is off by default: scripts written for 0.1.0 set up
- * a group and then administer it from another machine (ADR-12).
- */
+/** The `--admin-from` option of the commands that set up a group. */
 import { BROKERS, isAdminSource } from '../../config/access-settings.ts';
 import { usageError } from '../invocation/cli-error.ts';
 
 export const ADMIN_FROM_OPTION = [
   '--admin-from <networks>',
-  "accept administration only from the brokers' machines and these networks; 'brokers' adds none",
+  "accept administration from these networks, besides the brokers' machines",
 ] as const;
 
 /** @returns the value of the brokers' `admin-from` setting; empty without the option */
@@ -25,7 +22,6 @@ export function adminSourcesOf(option: string | undefined): readonly string[] {
 }
 
 export function adminSourcesNote(sources: readonly string[]): string {
-  return sources.length === 0
-    ? 'Any machine that reaches a raft port can administer this broker group; --admin-from brokers prevents that.'
-    : `Administration is accepted only from: ${sources.join(', ')} (--admin-from adds networks)`;
+  const accepted = sources.length === 0 ? BROKERS : sources.join(', ');
+  return `Without credentials, administration is accepted only from: ${accepted} (--admin-from adds networks)`;
 }

@@ -104,20 +104,10 @@ async function createTopic(
   const { signal, output } = invocation;
   const client = invocation.client();
   const before = await describedOrNull(invocation, name);
-  const { created, topic } =
-    Object.keys(settings).length === 0
-      ? {
-          // The raft port takes these from any machine by default, unlike `topicChange` (ADR-12).
-          created: await client.topicPut(name, queueCount, { signal }),
-          topic: await client.topicDescribe(name, {
-            signal,
-            onSilentGroup: invocation.noteLacking,
-          }),
-        }
-      : await client.topicChange(
-          { topic: name, mayCreate: true, queueCount, messageTypes: [], ...settings },
-          { signal },
-        );
+  const { created, topic } = await client.topicChange(
+    { topic: name, mayCreate: true, queueCount, messageTypes: [], ...settings },
+    { signal },
+  );
   const verb = created ? 'created,' : changeText(before, topic);
   const accepts = options.type === undefined ? '' : `, accepts ${typesText(topic)}`;
   const text = `topic ${name} ${verb} ${plural(topic.queueCount, topic.isFixed ? 'fixed queue' : 'queue')}${accepts}${declaredText(topic)}\n`;

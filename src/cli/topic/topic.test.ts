@@ -25,11 +25,13 @@ test('topic create says what there is now', async () => {
   const asked: BrokerRequest[] = [];
   const terminal = new MemoryTerminal((request) => {
     asked.push(request);
-    if (request.kind === 'topicPut') return answered({ kind: 'topicPut', created: true });
+    if (request.kind === 'topicChange')
+      return answered({ kind: 'topicChanged', created: true, topic: orders });
     return answered({ kind: 'topic', topic: orders });
   });
   equal(await terminal.run('topic', 'create', 'orders', '--queues', '2'), 0);
-  deepEqual(asked[1], { kind: 'topicPut', topic: 'orders', queueCount: 2 });
+  const created = { topic: 'orders', mayCreate: true, queueCount: 2, messageTypes: [] };
+  deepEqual(asked[1], { kind: 'topicChange', ...created });
   equal(terminal.stdout.text, 'topic orders created, 2 queues\n');
 });
 

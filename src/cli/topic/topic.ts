@@ -166,8 +166,7 @@ async function setTopic(
 ): Promise<CliExit> {
   const { signal, output } = invocation;
   const settings = settingsOf(options);
-  const givenCount = Object.keys(settings).length;
-  if (givenCount === 0) {
+  if (Object.keys(settings).length === 0) {
     throw usageError(
       'There is nothing to set',
       'give --permission, --queues, --retention or another option that --help lists',
@@ -183,11 +182,7 @@ async function setTopic(
     ...settings,
     ...(confirmed && { confirmed }),
   };
-  // The raft port takes `topicSet` from any machine by default, unlike `topicChange` (ADR-12).
-  const topic =
-    givenCount === 1 && settings.minRetentionMs !== undefined
-      ? await client.topicSet(name, settings.minRetentionMs, { signal })
-      : (await client.topicChange(change, { signal })).topic;
+  const { topic } = await client.topicChange(change, { signal });
   const text = `topic ${name} ${settingsText(topic, settings)}\n`;
   invocation.print(output === 'json' ? topicJson(topic) : text);
   return CLI_EXIT.ok;

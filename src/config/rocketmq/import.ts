@@ -99,7 +99,6 @@ export function importBroker(properties: readonly Property[], choice: ImportChoi
     peer === undefined ? 'haListenPort' : 'dLegerPeers',
   ]);
   file.set('http', `${bound}:9910`, []);
-  if (bound !== LOOPBACK) file.set('admin-from', ['brokers'], []);
   const nameServers = file.list('namesrvAddr');
   file.setIf('namesrv', nameServers, ['namesrvAddr']);
   setRules(file);
@@ -156,8 +155,8 @@ const REPLICA_VALUES: Readonly<Record<string, RegExp>> = {
 /** @returns the steps that are left to the operator */
 function setAccess(file: GivenFile): readonly string[] {
   const words = ACCESS_WORDS.filter((word) => file.flag(word) === true);
+  file.set('access-mode', words.length === 0 ? 'off' : 'enforce', words);
   if (words.length === 0) return [];
-  file.set('access-mode', 'enforce', words);
   file.set('access-key-file', ACCESS_KEY_FILE, []);
   if (words.join() === 'authenticationEnabled')
     file.warn('authenticationEnabled', 'permissions are checked too, so every user needs rules');

@@ -19,6 +19,8 @@ import { type TlsOptions, tlsOptionsOf } from '../process/node-tls.ts';
 
 export interface AccessOptions {
   readonly mode: BrokerValues['access-mode'];
+  /** The mode was given, and is not just the default. */
+  readonly isModeChosen: boolean;
   /** null: the cluster has no key, and its nodes do not sign. */
   readonly keyPath: string | null;
   /** The setting `oidc-secret-file`. */
@@ -124,6 +126,7 @@ export function brokerOptionsOf(
     tls: tlsOptionsOf(values),
     access: {
       mode: values['access-mode'],
+      isModeChosen: origins?.get('access-mode')?.kind !== 'default',
       keyPath: values['access-key-file'],
       clientSecretPath: values['oidc-secret-file'],
       adminFrom: values['admin-from'],

@@ -56,6 +56,7 @@ import {
 } from './logging/broker-logging.ts';
 import { joinMachine } from './machine/join-machine.ts';
 import { checkAdvertised } from './ports/advertised.ts';
+import { requireAccessChoice } from './security/access-choice.ts';
 import { exposureOf, logExposure, openNodeAccess } from './security/node-access.ts';
 import { keepRequirement, openSecurity } from './security/open-security.ts';
 import { startServing } from './serving.ts';
@@ -93,6 +94,7 @@ export async function runBroker(): Promise<void> {
     stop().then(() => process.exit(0), exitWith);
   });
 
+  await requireAccessChoice(new NodeDisk(), asked);
   await requireNotSuperseded(new NodeDisk(), asked.directory);
   const clock = new NodeClock();
   const { options, tls, security, access } = await enterGroup(asked, clock, logger, signal);

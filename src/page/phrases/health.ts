@@ -82,7 +82,7 @@ export const healthZh: Readonly<Record<keyof typeof HEALTH, string>> = {
   messagesOpen: '任何能访问 {addresses} 的人都可以收发消息（用 access-mode: enforce 关闭）',
   administrationLimited: '<messaging>；管理操作仅限 {networks}',
   administrationOpen:
-    '<messaging>；任何能访问 {address} 的人还可以变更成员、主题、消费者组和位点，以及执行备份（用 admin-from: {setting} 关闭）',
+    '<messaging>；能访问 {address} 并冒充 Broker 的程序还可以执行管理操作并复制日志（用 access-mode: local-admin 关闭）',
   deletionPaused: '不按时间或大小删除任何数据',
   timersPaused: '定时消息和事务回查处于等待状态',
   queuesPaused: '其固定队列不接收消息',

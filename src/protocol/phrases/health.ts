@@ -86,7 +86,7 @@ export const HEALTH = {
     'messages are open to anyone who reaches {addresses} (close with access-mode: enforce)',
   administrationLimited: '<messaging>; administration is limited to {networks}',
   administrationOpen:
-    '<messaging>; anyone who reaches {address} can also change members, topics, consumer groups and offsets, and take backups (close with admin-from: {setting})',
+    '<messaging>; a program that reaches {address} and poses as a broker can also administer, and copy the log (close with access-mode: local-admin)',
   deletionPaused: 'nothing is deleted by age or size',
   timersPaused: 'delayed messages and transaction checks wait',
   queuesPaused: 'its fixed queues take no messages',

@@ -156,7 +156,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
       [
         'Expanded body for a gRPC consumer',
         size(EXPANDING.grpcBodySizeBytesMax),
-        'it is sent as gzip, because several clients read no larger message',
+        'it is sent as gzip where the client expands that, because several clients read no larger message',
       ],
       [
         'Expanded body',

@@ -285,7 +285,7 @@ async function warnOfOpenBroker(owner: Owner): Promise<void> {
   const cluster = await TestCluster.plan({ nodeCount: 1 });
   owner.after(() => cluster.close());
   const { http } = cluster.node('n1');
-  cluster.brokerArgs = ['--http', http.replace('127.0.0.1', '0.0.0.0')];
+  cluster.brokerArgs = ['--http', http.replace('127.0.0.1', '0.0.0.0'), '--access-mode', 'off'];
   await cluster.startNode('n1');
   const browser = await startBrowser(path ?? '');
   owner.after(() => browser.close());

@@ -9,7 +9,6 @@ const skip = whyNoContainers() ?? false;
 const [OTHER_GROUP, OUTSIDER] = [4, 5];
 const NAMESRV = '10.0.0.1:9876';
 const REFUSED = /Administration\s+from\s+10\.0\.0\.5\s+is\s+refused/;
-const PURGE = 'mq-raft topic purge orders --yes';
 
 /** Group broker-a on machines 1 to 3, and broker-b on machine 4. */
 async function twoGroups(owner: Owner, initFlags = '') {
@@ -41,49 +40,38 @@ async function brokersAdminister(site: Site): Promise<void> {
   await site.run(OTHER_GROUP, 'mq-raft group set billing --attempts 9 --endpoints 10.0.0.2:10912');
 }
 
-test('by default, an outsider has only the administration of the first release', { skip }, () =>
+test('by default, an outsider can only use messages and read status', { skip }, () =>
   owning(async (owner) => {
     const { site, log } = await twoGroups(owner);
-    match(log, /close with admin-from: brokers/);
+    match(log, /poses as a broker/);
     const groupA = '--endpoints 10.0.0.1:10912,10.0.0.2:10912,10.0.0.3:10912';
-    match(
-      (await site.start(OUTSIDER, `mq-raft check ${groupA}`).end()).stdout,
-      /admin-from:\s+brokers/,
-    );
-    // The other group does not know this leader's address, and must still confirm the deletion.
-    await site.run(1, `mq-raft transfer n3 ${groupA}`);
     for (const words of [
       'topic create old --queues 2',
-      'topic set old --min-retention 1h',
-      'send old hello',
-      'consume old --group readers --max 1',
-      'group reset-offset readers --topic old --to earliest',
-      'topic list',
-      'topic describe old',
-      'node snapshot n2',
+      'topic set orders --min-retention 1h',
+      'topic delete orders --yes',
+      'topic purge orders --yes',
+      'drain n2 --yes',
       'backup copy',
-      'topic delete old --yes',
+      'user add mallory --super',
     ])
-      await site.run(OUTSIDER, `mq-raft ${words} ${groupA}`);
-    for (const line of ['mq-raft user add mallory --super', 'mq-raft user list', PURGE])
-      match(await site.run(OUTSIDER, `! ${line}`), REFUSED);
+      match(await site.run(OUTSIDER, `! mq-raft ${words} ${groupA}`), REFUSED);
+    await site.run(OUTSIDER, `mq-raft status ${groupA} && mq-raft send orders hello`);
+    match(await site.run(OUTSIDER, 'mq-raft consume orders --group billing --max 1'), /hello/);
     await brokersAdminister(site);
+    await site.run(3, `mq-raft backup copy --node 10.0.0.2:10912 ${groupA}`);
+    // The other group does not know this leader's address, and must still confirm the deletion.
+    await site.run(1, `mq-raft transfer n3 ${groupA}`);
+    await site.run(1, `mq-raft topic delete orders --yes ${groupA}`);
+
+    const unchosen = `sed /^access-mode/d n4.yaml > new.yaml && ! mq-raft-broker --config new.yaml --dir new`;
+    match(await site.run(OUTSIDER, unchosen), /until\s+access-mode\s+is\s+chosen/);
   }),
 );
 
-test(
-  'after init --admin-from brokers, an outsider can only use messages and read status',
-  { skip },
-  () =>
-    owning(async (owner) => {
-      const { site } = await twoGroups(owner, '--admin-from brokers');
-      site.variables['MQ_RAFT_ENDPOINTS'] = '10.0.0.1:10912,10.0.0.2:10912,10.0.0.3:10912';
-      site.variables['MQ_RAFT_NAMESRV'] = '';
-      for (const words of ['topic delete orders --yes', 'drain n2 --yes', 'backup copy'])
-        match(await site.run(OUTSIDER, `! mq-raft ${words}`), REFUSED);
-      await brokersAdminister(site);
-      await site.run(3, 'mq-raft backup copy --node 10.0.0.2:10912');
-      await site.run(OUTSIDER, 'mq-raft status && mq-raft send orders hello');
-      match(await site.run(OUTSIDER, 'mq-raft consume orders --group billing --max 1'), /hello/);
-    }),
+test('init --admin-from admits a network', { skip }, () =>
+  owning(async (owner) => {
+    const { site } = await twoGroups(owner, '--admin-from 10.0.0.5');
+    await site.run(OUTSIDER, 'mq-raft topic create old && mq-raft topic delete old --yes');
+    await brokersAdminister(site);
+  }),
 );

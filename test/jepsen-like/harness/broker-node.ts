@@ -123,7 +123,9 @@ export class BrokerNode {
       ...['--retention-bytes', String(storage.retentionBytes)],
       ...['--member-grace-seconds', String(storage.memberGraceSeconds)],
       ...(storage.cachesAllWrites ? ['--cache-all-writes'] : []),
-      ...(keyPath === null ? [] : ['--access-mode', 'enforce', '--access-key-file', keyPath]),
+      ...(keyPath === null
+        ? openAccess(network.nameServerAddress(0))
+        : ['--access-mode', 'enforce', '--access-key-file', keyPath]),
       ...(region === null ? [] : ['--region', region]),
       ...['--disk-reserve-bytes', String(DISK_RESERVE_BYTES)],
       ...['--retention-hours', '0', '--auto-create-topics', '--supervised'],
@@ -291,4 +293,10 @@ export async function exitInTime(child: ChildProcess): Promise<void> {
       resolve();
     });
   });
+}
+
+/** The suite administers from outside the nodes' namespaces, in the subnet of the given address. */
+export function openAccess(address: string): readonly string[] {
+  const subnet = address.replace(/\.\d+:\d+$/, '.0/24');
+  return ['--access-mode', 'off', '--admin-from', `brokers,${subnet}`];
 }

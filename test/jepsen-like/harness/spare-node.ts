@@ -5,7 +5,7 @@ import { createWriteStream, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DISK_RESERVE_BYTES } from '../limits.ts';
-import { exitInTime, type Ticket } from './broker-node.ts';
+import { exitInTime, openAccess, type Ticket } from './broker-node.ts';
 import type { Cluster } from './cluster.ts';
 import { takePorts } from './ports.ts';
 
@@ -37,6 +37,7 @@ export class SpareNode {
     return new SpareNode(cluster, { name, raft: `${host}:${raft}`, directory }, [
       ...['--node-id', name, '--dir', directory],
       ...['--raft', `${host}:${raft}`, '--grpc', `${host}:${grpc}`, '--http', `${host}:${http}`],
+      ...openAccess(`${host}:${raft}`),
       ...['--namesrv', cluster.nameServers.join(',')],
       ...['--disk-reserve-bytes', String(DISK_RESERVE_BYTES), '--supervised'],
     ]);

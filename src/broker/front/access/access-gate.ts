@@ -135,8 +135,8 @@ export class AccessGate {
     this.#enforcement.recogniseBrokers(brokers);
   }
 
-  onRaftPort(principal: Principal, level: number): Promise<Principal> {
-    return this.#enforcement.onRaftPort(principal, level);
+  onRaftPort(principal: Principal): Promise<Principal> {
+    return this.#enforcement.onRaftPort(principal);
   }
 
   /**

@@ -5,7 +5,6 @@ import {
   isInAnyRange,
   isLoopback,
 } from '../../../protocol/security/address-range.ts';
-import { FIRST_LEVEL } from '../../../protocol/wire/record-fields.ts';
 import type { AccessMode } from '../../common/broker-api.ts';
 import type { Client, Principal } from './authenticator.ts';
 import type { BrokerMachines } from './broker-machines.ts';
@@ -48,17 +47,11 @@ export class Enforcement {
     this.#brokers = brokers;
   }
 
-  /**
-   * The caller as the raft port sees it (ADR-12). By default any machine may use the administration of the first release,
-   * and only the brokers' machines may use newer requests.
-   *
-   * @param level the feature level of the request
-   */
-  async onRaftPort(principal: Principal, level: number): Promise<Principal> {
+  /** The caller of administration on the raft port. Brokers forward it there, and may have no credentials (ADR-12). */
+  async onRaftPort(principal: Principal): Promise<Principal> {
     if (principal.kind === 'node' || this.mode === 'enforce' || this.isAdminNetwork(principal.from))
       return principal;
-    const { isAdminFromBrokers = false } = this.#options;
-    if (!isAdminFromBrokers && (this.#isRestricted || level === FIRST_LEVEL)) return principal;
+    if (this.#isRestricted && this.#options.isAdminFromBrokers !== true) return principal;
     // Sufficient credentials save the lookup.
     if (this.#permissions.refusalOf(principal, 'operator') === null) return principal;
     return { ...principal, isPortOpen: (await this.#brokers?.has(principal.from)) ?? false };

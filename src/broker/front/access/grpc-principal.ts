@@ -72,9 +72,7 @@ export async function authorizedReply<Answer extends Named, Code extends string>
   codeOf: (refusal: BrokerError) => Code,
 ): Promise<ReplyOf<Answer, Code>> {
   const needs = form.needsOf(request);
-  const caller = isOperation(needs)
-    ? await gate.onRaftPort(principal, form.levelOf(request))
-    : principal;
+  const caller = isOperation(needs) ? await gate.onRaftPort(principal) : principal;
   try {
     return await gate.withAuthorization(caller, needs, request, act, { purpose, errorOf });
   } catch (error) {

@@ -15,7 +15,6 @@ import { brokerService } from '../../../broker/front/native/broker-service.ts';
 import type { Admin } from '../../../broker/group/admin/admin.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { type ConnectionAcceptor, createGrpcServer } from '../../../io/grpc-server.ts';
-import { FIRST_LEVEL } from '../../../protocol/wire/record-fields.ts';
 import { backupService } from '../../../replica/backup/backup-service.ts';
 import {
   type GrpcPeerTransport,
@@ -85,7 +84,7 @@ export function forNodes(
       try {
         const principal = principalOfCall(access, call);
         if (isForOperators)
-          access.requireBulkRead(await access.onRaftPort(principal, FIRST_LEVEL), { kind: path });
+          access.requireBulkRead(await access.onRaftPort(principal), { kind: path });
         else access.requireNode(principal, { kind: path });
         if (!call.cancelled) endWithKey(access, principal, call);
       } catch (error) {

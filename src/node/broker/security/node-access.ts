@@ -11,7 +11,6 @@ import {
 import type { NodeSecurity } from '../../../broker/front/access/node-security.ts';
 import type { StateCopy } from '../../../broker/front/state-copy.ts';
 import { BROKERS } from '../../../config/access-settings.ts';
-import { isLocalAddress } from '../../../config/common-settings.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { DiskError } from '../../../io/disk.ts';
 import { NodeDisk } from '../../../io/node/disk/node-disk.ts';
@@ -25,6 +24,7 @@ import { exitWith } from '../../process/exit.ts';
 import type { KeyWatcher } from '../../process/key-watcher.ts';
 import type { Logger } from '../../process/logger.ts';
 import type { BrokerOptions } from '../broker-options.ts';
+import { openAddresses } from './access-choice.ts';
 import { AuditTrail } from './audit-trail.ts';
 
 export interface NodeAccess {
@@ -138,16 +138,17 @@ export function exposureOf(
   options: Pick<BrokerOptions, 'access' | Port>,
   security: AccessTools['security'],
 ): Worded | undefined {
-  const { access, grpc, raft, remoting, http } = options;
+  const { access, raft } = options;
   const mode = security.inForce.accessMode;
-  const addresses = [grpc, raft, ...(remoting === null ? [] : [remoting.listen]), http];
-  const open = addresses.filter((address) => !isLocalAddress(address));
+  const open = openAddresses(options);
   if (mode === 'enforce' || security.refusal !== null || open.length === 0) return undefined;
   const messaging = worded('messagesOpen', { addresses: open.join(', ') });
-  if (access.adminFrom.length > 0)
-    return worded('administrationLimited', { messaging, networks: access.adminFrom.join(', ') });
-  if (mode === 'local-admin' || !open.includes(raft)) return messaging;
-  return worded('administrationOpen', { messaging, address: raft, setting: BROKERS });
+  // Only a cluster key, or a list without `brokers`, keeps strangers from replicating.
+  const isListed = access.adminFrom.length > 0 && !access.adminFrom.includes(BROKERS);
+  if (mode !== 'local-admin' && !isListed && open.includes(raft))
+    return worded('administrationOpen', { messaging, address: raft });
+  if (access.adminFrom.length === 0) return messaging;
+  return worded('administrationLimited', { messaging, networks: access.adminFrom.join(', ') });
 }
 
 export function logExposure(logger: Logger, exposure: Worded | undefined): void {
