@@ -18,7 +18,6 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     MEMBER_FILTERS.recordedLengthMax MEMBER_FILTERS.takeoverMsMax MEMBER_FILTERS.tellPeriodMs
     USER_LIMITS.usersPerResealMax`,
   'broker/group/messaging/once/limits.ts': 'ONCE',
-  'store/state/limits.ts': 'ROW_CHECKSUMS',
   'namesrv/limits.ts': 'DISMISS_MS_MAX PROBE_SILENCE_MS_MAX PUNCTUAL_SILENCE_MS_MAX',
   'cli/user/login.ts': 'SIGN_IN_MS_MAX',
   'io/node/oidc/oidc-client.ts':
@@ -34,7 +33,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     ACCESS_LIMITS.pollersMax ACCESS_LIMITS.pollPauseMsMax`,
   'broker/front/classic/limits.ts':
     'MEMBER_NOTICES REMOTING_LIMITS.commitsRememberedMax REMOTING_LIMITS.failedPullMsMin REMOTING_LIMITS.loggedLengthMax',
-  'broker/front/grpc/limits.ts': `BACKGROUND_CALLS
+  'broker/front/grpc/limits.ts': `BACKGROUND_CALLS CLIENTS_ALIKE_MS_MAX
     CLIENT_REPORT_INTERVAL_MS_MAX CLIENT_REPORT_INTERVAL_MS_MIN FAILED_POLLS GRANT_MS_MAX LISTED_CLIENTS_MAX LEAVE_LIMITS.activeClientCountMax`,
   'broker/front/http/limits.ts':
     'API_LIMITS.sharedMax API_LIMITS.sharedMsMax API_LIMITS.sharedMsMin API_LIMITS.staleMsMax',

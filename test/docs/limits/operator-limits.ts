@@ -179,6 +179,11 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'a leader steps down; the process exits',
       ],
       [
+        'Older rows of the database that get checksums in one commit',
+        `${count(state.ROW_CHECKSUMS.stepRowsMax)}, together ${size(state.ROW_CHECKSUMS.stepSizeBytesMax)}; a commit reuses up to ${size(state.ROW_CHECKSUMS.reusedSizeBytesMax)} of memory`,
+        'the next commit goes on',
+      ],
+      [
         'Life of a reader of the database',
         `${time(state.READER_LIFE.baseMs)}, and ${time(state.READER_LIFE.perMibMs)} for each MiB of the database`,
         'the snapshot is taken again later; `verify` skips the state',
