@@ -91,6 +91,16 @@ export const FAILED_POLLS = {
   nameLengthMax: 2_048,
 } as const;
 
+/** The polls of a simple consumer with several topics. */
+export const TOPIC_TURNS = {
+  /** How long it waits at all its other topics together. */
+  roundMs: 1_000,
+  waitMsMin: 100,
+  /** A client may poll one topic at a node once for each queue, before it brings the others there. */
+  savedRoundsMax: 16,
+  clientsMax: LISTED_CLIENTS_MAX,
+} as const;
+
 /** How long a stop waits for calls in progress before it cuts them. */
 export const CLOSE_GRACE_MS = 3_000;
 

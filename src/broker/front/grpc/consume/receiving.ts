@@ -40,6 +40,7 @@ import { storageName } from '../resource-names.ts';
 import { CODE, OK, StatusError } from '../status-codes.ts';
 import { admitted, serve, type UnaryResponse } from '../unary.ts';
 import { FailedPolls } from './failed-polls.ts';
+import { TopicTurns } from './topic-turns.ts';
 import { readableMessages } from './unreadable.ts';
 
 /** Content of one element of the stream: exactly one field. */
@@ -51,20 +52,20 @@ export type ReceiveMessageResponse =
 export type ReceiveCall = RequestCall<ReceiveMessageRequest, ReceiveMessageResponse>;
 
 export function receiveMessage(environment: Environment): (call: ReceiveCall) => void {
-  const failedPolls = new FailedPolls();
-  return (call) => environment.inFlight.track(answerPoll(environment, failedPolls, call));
+  const memory = { failedPolls: new FailedPolls(), turns: new TopicTurns() };
+  return (call) => environment.inFlight.track(answerPoll(environment, memory, call));
 }
 
 async function answerPoll(
   environment: Environment,
-  failedPolls: FailedPolls,
+  memory: Omit<Polling, 'signal'>,
   call: ReceiveCall,
 ): Promise<void> {
   const abort = new AbortController();
   call.onCancel = () => abort.abort();
   const forget = environment.closing.onClose(() => abort.abort());
   const { status, messages, own } = await poll(environment, call, {
-    failedPolls,
+    ...memory,
     signal: abort.signal,
   });
   forget();
@@ -90,6 +91,7 @@ async function answerPoll(
 
 interface Polling {
   readonly failedPolls: FailedPolls;
+  readonly turns: TopicTurns;
   readonly signal: AbortSignal;
 }
 
@@ -121,14 +123,18 @@ async function receiveAsGuest(
   environment: Environment,
   call: ReceiveCall,
   caller: Caller,
-  { failedPolls, signal }: Polling,
+  { failedPolls, signal, turns }: Polling,
 ): Promise<readonly DeliveredMessage[]> {
   const { clock, connections, gateway, clientDrain, held } = environment;
   if (call.request.autoRenew) held.onPoll(laneOf(call), connections.signalOf(caller.peer));
   const end = clientDrain.begin(caller.clientId);
   try {
     const budget = budgetOf(environment, call, caller);
-    const waitMs = clientDrain.waitMs(budget.waitMs);
+    const subscription = environment.clients.settingsOf(caller.clientId)?.subscription;
+    // A push consumer polls all its topics at once.
+    const topicCount = call.request.autoRenew ? 1 : (subscription?.subscriptions.length ?? 1);
+    const turnMs = turns.waitMsMax(caller.clientId, topicCount);
+    const waitMs = clientDrain.waitMs(Math.min(budget.waitMs, turnMs));
     const request = {
       ...toReceiveRequest(call.request, caller, waitMs),
       ...environment.clients.litenessOf(caller),
@@ -143,6 +149,7 @@ async function receiveAsGuest(
       { caller, request, subscribed },
       response.messages,
     );
+    turns.onAnswer(caller.clientId, topicCount, messages.length === 0);
     clientDrain.handedOut(caller.clientId, messages.length);
     return messages;
   } catch (error) {
