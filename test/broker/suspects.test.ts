@@ -380,7 +380,7 @@ test('two broker groups never begin a last attempt alone at about the same time'
     await fixture.clock.advanceSettling(20_000);
     equal(await polling, 1);
   }
-  ok(Math.abs(beganMs[0]! - beganMs[1]!) >= SUSPECTS.turnMs, `${beganMs}`);
+  ok(Math.abs(beganMs[0]! - beganMs[1]!) >= SUSPECTS.timeSliceMs, `${beganMs}`);
 });
 
 test('a consumer that lets a batch time out on purpose uses its attempts, in whole batches', async () => {

@@ -9,7 +9,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     COLD_READS.behindBytesMin COLD_READS.inFlightBytesMax FOLLOWER_READS
     DEAD_LETTERS_PER_SWEEP_MAX APPENDS.jointSizeBytesMax APPENDS.openCountMax APPENDS.openSizeBytesMax
     AUTO_RENEW.renewalsPerProposalMax CONSUME_LIMITS.scannedUnitsMax CONSUME_LIMITS.untypedPauseMs
-    DEAD_LETTERS.readPerPageMax STOPPED.lookAheadMax STOPPED.loopsMax STOPPED.waitMsMax SUSPECTS.claimMs SUSPECTS.doubtsMax SUSPECTS.recessMs SUSPECTS.recheckMs SUSPECTS.rememberedMax SUSPECTS.turnMs
+    DEAD_LETTERS.readPerPageMax STOPPED.lookAheadMax STOPPED.loopsMax STOPPED.waitMsMax SUSPECTS.claimMs SUSPECTS.doubtsMax SUSPECTS.recessMs SUSPECTS.recheckMs SUSPECTS.rememberedMax SUSPECTS.timeSliceMs
     EXPANDING.answerMsMax FOUND.ownerMs FOUND.roundsMax FOUND.sameQuestionsMax GATEWAY_LIMITS.callMsMax LITE_LIMITS.clientsKnownMax
     LITE_LIMITS.lookedAtPerSweepMax LITE_LIMITS.movesPerEntryMax LITE_LIMITS.numbersLeftMin
     METADATA_LIMITS.sizeSamplesMax METADATA_LIMITS.sliceMsMax PULL_LIMITS.rememberedMax

@@ -5,7 +5,7 @@ export const REPLACED: readonly (readonly [original: string, planted: string])[]
   ['/src/broker/group/broker.js', './planted-broker.js'],
   ['/src/broker/cluster/gateway.js', './planted-gateway.js'],
   ['/src/broker/cluster/cluster-gateway.js', './planted-sends.js'],
-  ['/src/broker/group/messaging/pop/turn-order.js', './planted-turn-order.js'],
+  ['/src/broker/group/messaging/pop/round-order.js', './planted-round-order.js'],
   ['/src/broker/group/topology/placement/hand-over.js', './planted-hand-over.js'],
   ['/src/broker/group/core/messages/delivery-time.js', './planted-delivery-time.js'],
   ['/src/broker/group/messaging/holds/recall-message.js', './planted-recall.js'],

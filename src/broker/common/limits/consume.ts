@@ -99,7 +99,7 @@ export const SUSPECTS = {
   /** A consumer that has not asked for the topic of its suspects for this long is free for its other topics. */
   claimMs: 1_000,
   /** Each broker group in turn has this long to start decisive trials, and then as long for them to end. */
-  turnMs: 1_500,
+  timeSliceMs: 1_500,
   /** Maximum deliveries that the leader tracks. An untracked delivery uses no attempt. */
   rememberedMax: 100_000,
   /** Maximum attempts of one message that are in doubt. Its next delivery waits until one is decided. */

@@ -24,7 +24,7 @@ const RECORD = encodeMessageRecord({
   properties: new Map(),
 });
 
-test('a turn reads a bounded share, and lets others work in between', async () => {
+test('a round reads a bounded share, and lets others work in between', async () => {
   const sizes = fc.constantFrom(100, 10_000, 1_000_000, 4_000_000);
   const readMs = fc.constantFrom(0.05, 0.2, 1);
   const matchMs = fc.constantFrom(0, 0.01, 6);
@@ -74,7 +74,7 @@ test('a turn reads a bounded share, and lets others work in between', async () =
         orderKey: 0,
       };
       const unread = Array.from({ length: 10_000 }, () => ({ matcher, unit }));
-      scan.beginTurn();
+      scan.beginRound();
       while (!scan.isOver) await scan.read(unread);
       ok(readCount <= CONSUME_LIMITS.scannedUnitsMax + SCAN.batchMax);
       ok((readCount - SCAN.batchMax) * sizeBytes <= SCAN.sizeBytesMax);

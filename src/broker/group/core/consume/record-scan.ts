@@ -1,5 +1,5 @@
 /**
- * Reads the messages that filters must see before deliveries can be planned. Each turn is bounded however many messages
+ * Reads the messages that filters must see before deliveries can be planned. Each round is bounded however many messages
  * are filtered out, and yields to other work.
  */
 import type { Clock } from '../../../../io/clock.ts';
@@ -26,13 +26,13 @@ export class RecordScan {
     this.#clock = clock;
   }
 
-  beginTurn(): void {
+  beginRound(): void {
     this.#count = 0;
     this.#sizeBytes = 0;
     this.#busyFromMs = this.#clock.monotonicMs();
   }
 
-  /** This turn has read its share; the next one continues. */
+  /** This round has read its share; the next one continues. */
   get isOver(): boolean {
     return this.#count >= CONSUME_LIMITS.scannedUnitsMax || this.#sizeBytes >= LIMITS.sizeBytesMax;
   }

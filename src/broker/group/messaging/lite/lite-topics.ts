@@ -1,7 +1,7 @@
 /**
  * Lite topics: a topic has any number of them, and a consumer gets the messages of those that it subscribes to, each in
  * order. All their messages are in the single queue of a companion topic, their home. A consumer group passes over
- * messages without a subscriber, and returns to them when one appears (pop/turn-order.ts).
+ * messages without a subscriber, and returns to them when one appears (pop/round-order.ts).
  *
  * Subscriptions are stored in the log, so they survive a leader change.
  */

@@ -3,13 +3,13 @@
  * the log.
  *
  * Higher priorities come first. Within one priority the order is: expired deliveries, then messages that waited for
- * their message group (turn-order.ts), then new messages, oldest first. The start rotates among queues whose heads are
+ * their message group (round-order.ts), then new messages, oldest first. The start rotates among queues whose heads are
  * equally old. New messages that the filter rejects count as consumed, unless they are newer than the poll; rejected redeliveries stay for a consumer with
  * another filter. So does a new message that another member wants: it becomes due at once, or waits in its message group.
  * Rationed suspects (suspects.ts) come before or after all these, and one that is due for a trial has a
  * plan of its own.
  *
- * The polls of one turn are planned in sequence over the same views, so each sees what the earlier ones took.
+ * The polls of one round are planned in sequence over the same views, so each sees what the earlier ones took.
  */
 import { advance, type QueueOffset } from '../../../../base/units.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';

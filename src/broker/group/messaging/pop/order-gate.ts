@@ -66,7 +66,7 @@ export class OrderGate {
   readonly #conversions: ConversionGate;
   /** Inquiries by consumer group and topic. */
   readonly #inquiries = new LruCache<string, Inquiry>(LIMITS.rememberedMax);
-  /** The state in which nothing was closed. Caching it saves reading a row for each queue in every turn. */
+  /** The state in which nothing was closed. Caching it saves reading a row for each queue in every round. */
   readonly #open = new LruCache<string, { layout: TopicLayout; version: number }>(
     LIMITS.rememberedMax,
   );

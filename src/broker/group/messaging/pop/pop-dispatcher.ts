@@ -1,9 +1,9 @@
 /**
- * Delivers one topic to one consumer group. Polls wait here; a turn plans for all of them at once, proposes the
+ * Delivers one topic to one consumer group. Polls wait here; a round plans for all of them at once, proposes the
  * decisions together, and answers when they are applied.
  *
  * Invariants:
- * - One turn runs at a time, so two polls never get the same message.
+ * - One round runs at a time, so two polls never get the same message.
  * - A message is handed out only after its delivery is applied, and only if apply accepted it.
  * - A poll that is cancelled before the proposal costs nothing; after it, its messages become visible again at once, and lose no attempt.
  */
@@ -41,11 +41,11 @@ import { acceptedOf, type PlannedMessage, type PlannedPoll, queuesOf } from './p
 import { invisibleMsOf, type Poll, readerOf } from './poll.ts';
 import { mayDeliver, type QueueSurvey, surveyQueues } from './queue-survey.ts';
 import { wasRewound } from './rewound-plans.ts';
+import { RoundPlanner } from './round-planner.ts';
 import { type StoppedPoll, StoppedPolls } from './stopped-polls.ts';
 import { isRationed, isTrial, type Suspects } from './suspects.ts';
 import { takeBack } from './take-back.ts';
 import type { Trials } from './trials.ts';
-import { TurnPlanner } from './turn-planner.ts';
 
 export interface PopDispatcherOptions {
   readonly group: string;
@@ -65,7 +65,7 @@ export interface PopDispatcherOptions {
   readonly onIdle: () => void;
 }
 
-/** What a turn is about to do. */
+/** What a round is about to do. */
 interface Decision {
   readonly term: Term;
   readonly planned: PlannedPoll[];
@@ -82,7 +82,7 @@ export class PopDispatcher {
   /** The latest poll of each attempt. A client that repeats an attempt has abandoned its earlier polls. */
   readonly #latestByName = new Map<string, Poll>();
   #running = false;
-  /** Something changed after the running turn surveyed the queues. */
+  /** Something changed after the running round surveyed the queues. */
   #dirty = false;
   #expiryTimer: Timer | null = null;
   #startQueue = 0;
@@ -138,7 +138,7 @@ export class PopDispatcher {
     while (this.#dirty && this.#polls.size > 0) {
       this.#dirty = false;
       try {
-        await this.#turn();
+        await this.#round();
       } catch (error) {
         if (!isExpected(error)) throw error;
         this.failAll(error);
@@ -155,8 +155,8 @@ export class PopDispatcher {
     this.#options.onIdle();
   }
 
-  async #turn(): Promise<void> {
-    this.#scan.beginTurn();
+  async #round(): Promise<void> {
+    this.#scan.beginRound();
     let decision = this.#decide();
     while (decision.unread.length > 0 && !this.#scan.isOver) {
       await this.#scan.read(decision.unread);
@@ -164,7 +164,7 @@ export class PopDispatcher {
     }
     // There was no await since the survey, so its redeliveries can still be locked.
     const { term, planned, unread } = decision;
-    // The remaining polls get another turn.
+    // The remaining polls get another round.
     if (planned.length > 0 || unread.length > 0) this.#dirty = true;
     if (planned.length === 0) return;
     this.#startQueue += planned.length;
@@ -191,7 +191,7 @@ export class PopDispatcher {
       deadLetterMover.moveInBackground({ group, topic, queueId, inFlight });
     }
     const { planned, stopped, unread } = this.#plan(survey, group);
-    const stoppedMs = this.#stopped.onTurn(planned.length + unread.length === 0 ? stopped : null);
+    const stoppedMs = this.#stopped.onRound(planned.length + unread.length === 0 ? stopped : null);
     const pulledMs = this.#askForPulledQueues();
     const recheckMs = survey.hasUndecided || this.#isWithholding ? SUSPECTS.recheckMs : Infinity;
     const leftMs = this.#isLeaving ? MEMBER_FILTERS.tellPeriodMs : Infinity;
@@ -202,7 +202,7 @@ export class PopDispatcher {
     return { term, planned, unread };
   }
 
-  /** Pull members may leave while the polls wait. @returns the time until the next turn */
+  /** Pull members may leave while the polls wait. @returns the time until the next round */
   #askForPulledQueues(): number {
     const { group, topic, ownership } = this.#options;
     if (this.#context.state.pulling.queues(group, topic).size === 0) return Infinity;
@@ -233,7 +233,7 @@ export class PopDispatcher {
     const unread: UnreadMessage[] = [];
     let stopped: StoppedPoll | null = null;
     this.#isLeaving = false;
-    const turn = new TurnPlanner(this.#context, this.#options, group, survey.views);
+    const round = new RoundPlanner(this.#context, this.#options, group, survey.views);
     for (const poll of [...this.#polls]) {
       if (poll.isGone) continue;
       if (!survey.views.some(mayDeliver) || this.#latestOf(poll) !== poll || this.#isPaused(poll)) {
@@ -241,7 +241,7 @@ export class PopDispatcher {
         continue;
       }
       const matcher = this.#options.matcherOf(poll);
-      const plan = turn.plan(poll, {
+      const plan = round.plan(poll, {
         state: replica.state,
         topic: this.#options.topic,
         priorityQueues: replica.state.topic(this.#options.topic)?.priorityQueues ?? [],
@@ -266,7 +266,7 @@ export class PopDispatcher {
       poll.onFound();
       if (plan.nextOffsets.size > 0) planned.push({ poll, plan, messages: [], queues: [] });
     }
-    this.#isWithholding = turn.isWithholding;
+    this.#isWithholding = round.isWithholding;
     return { planned, stopped, unread };
   }
 
@@ -308,7 +308,7 @@ export class PopDispatcher {
       planned.push(each);
       if (hasForeign && clock.monotonicMs() >= lateAtMs) break;
     }
-    // The next turn plans for the other polls, from the same queue on.
+    // The next round plans for the other polls, from the same queue on.
     this.#startQueue -= all.length - planned.length;
     // Later plans build on the offsets of earlier ones, so if one plan is dropped, all are made again.
     const isDropped = planned.some(({ poll }) => poll.isGone || this.#isPaused(poll));

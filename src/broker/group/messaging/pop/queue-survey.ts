@@ -1,4 +1,4 @@
-/** Scans the queues of a topic once per turn, for what they can deliver to a consumer group. */
+/** Scans the queues of a topic once per round, for what they can deliver to a consumer group. */
 
 import { QueueOffset } from '../../../../base/units.ts';
 import type {
@@ -7,10 +7,10 @@ import type {
   InFlight,
   TopicConfig,
 } from '../../../../store/state/derived-state.ts';
+import { RoundOrder } from './round-order.ts';
 import type { Redelivery, Suspects } from './suspects.ts';
-import { TurnOrder } from './turn-order.ts';
 
-/** One queue as the polls of one turn see it. */
+/** One queue as the polls of one round see it. */
 export interface QueueView {
   readonly queueId: number;
   /** The first offset that was never delivered; advances as polls take messages. */
@@ -23,7 +23,7 @@ export interface QueueView {
   due: Redelivery[];
   /** Unacknowledged deliveries that are not in `due`; grows as polls take messages. */
   busyCount: number;
-  readonly order: TurnOrder;
+  readonly order: RoundOrder;
   /** Whether messages may be waiting for their message group. */
   hasWaiting: boolean;
 }
@@ -82,7 +82,7 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
     const nextOffset = QueueOffset(Math.max(progress.nextOffset, range.min));
     const hasWaiting = progress.order.waitingCount > 0;
     if (due.length === 0 && nextOffset >= range.next && !hasWaiting) continue;
-    const order = new TurnOrder(state, topic.topic, queueId, progress.order, (at) => {
+    const order = new RoundOrder(state, topic.topic, queueId, progress.order, (at) => {
       return (progress.deliveries.at(at)?.invisibleUntilMs ?? 0) > nowMs;
     });
     const busyCount = progress.deliveries.length - due.length;

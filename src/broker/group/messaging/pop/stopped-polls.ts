@@ -26,10 +26,10 @@ export class StoppedPolls {
   }
 
   /**
-   * @param oldest of the polls that have stopped in a turn which has nothing else to do
-   * @returns the time until the next turn
+   * @param oldest of the polls that have stopped in a round which has nothing else to do
+   * @returns the time until the next round
    */
-  onTurn(oldest: StoppedPoll | null): number {
+  onRound(oldest: StoppedPoll | null): number {
     if (oldest === null) {
       this.#endAtMs = null;
       return Number.POSITIVE_INFINITY;

@@ -121,11 +121,11 @@ export class Trials {
    * A consumer of several broker groups can have a suspect of each. If they all began as soon as it has started, the same
    * good message would be delivered beside the poison message every time.
    */
-  get isOwnTurn(): boolean {
+  get isOwnTimeSlice(): boolean {
     const { brokerGroups, groupId, time } = this.#context;
     const { groups } = brokerGroups();
     if (groups.length < 2 || !groups.includes(groupId)) return true;
-    const step = Math.floor(time.nowMs() / SUSPECTS.turnMs) % (2 * groups.length);
+    const step = Math.floor(time.nowMs() / SUSPECTS.timeSliceMs) % (2 * groups.length);
     return step === 2 * groups.indexOf(groupId);
   }
 

@@ -73,7 +73,7 @@ export class ForeignCopies implements LeaderTask {
       units.push(unit);
     }
     const scan = new RecordScan(replica, clock);
-    scan.beginTurn();
+    scan.beginRound();
     await scan.read(units.map((unit) => ({ matcher, unit })));
     const firstLeft = units.findIndex((unit) => matcher.glance(unit) !== false);
     const at = advance(from, firstLeft < 0 ? units.length : firstLeft);

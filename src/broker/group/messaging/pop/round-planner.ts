@@ -1,4 +1,4 @@
-/** Plans the polls of one turn in sequence. Each gets the usual plan with its share of suspects, one suspect, or nothing (trials.ts). */
+/** Plans the polls of one round in sequence. Each gets the usual plan with its share of suspects, one suspect, or nothing (trials.ts). */
 
 import type { GroupConfig } from '../../../../store/state/derived-state.ts';
 import type { GroupContext } from '../../core/context.ts';
@@ -16,17 +16,17 @@ interface Lane {
   readonly trials: Trials;
 }
 
-export class TurnPlanner {
+export class RoundPlanner {
   /** A poll got nothing because of a suspect. */
   isWithholding = false;
   readonly #trials: Trials;
   readonly #lane: string;
   readonly #group: GroupConfig;
   readonly #views: readonly QueueView[];
-  /** The rationed suspects that each client holds or gets in this turn; null if none is due. */
+  /** The rationed suspects that each client holds or gets in this round; null if none is due. */
   readonly #heldCounts: Map<string, number> | null;
   readonly #hasTrials: boolean;
-  /** The clients that get only one answer in this turn: a suspect, or other messages between two of them. */
+  /** The clients that get only one answer in this round: a suspect, or other messages between two of them. */
   readonly #answered: string[] = [];
 
   constructor(context: GroupContext, lane: Lane, group: GroupConfig, views: readonly QueueView[]) {
@@ -61,7 +61,7 @@ export class TurnPlanner {
     if (admission === 'nothing' || suspect === null) return this.#withhold();
     const { attempt, expired } = suspect;
     const isDecisive = attempt > expired.attempt || attempt >= this.#group.maxAttempts;
-    if (isDecisive && !this.#trials.isOwnTurn) return this.#withhold();
+    if (isDecisive && !this.#trials.isOwnTimeSlice) return this.#withhold();
     this.#answered.push(clientId);
     return planTrial(this.#views, options);
   }

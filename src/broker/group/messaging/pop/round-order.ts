@@ -1,5 +1,5 @@
 /**
- * The order of message groups in one queue during one turn. A message is delivered only when no earlier message of its
+ * The order of message groups in one queue during one round. A message is delivered only when no earlier message of its
  * message group is in flight or waiting. A blocked message is passed and recorded as waiting, so later scans do not
  * meet it again.
  */
@@ -9,7 +9,7 @@ import type { DerivedState, InFlight } from '../../../../store/state/derived-sta
 import type { QueueOrderView } from '../../../../store/state/tables/consumers/queue-order.ts';
 import type { WaitingMessages } from '../../../../store/state/tables/consumers/waiting-messages.ts';
 
-export class TurnOrder {
+export class RoundOrder {
   readonly #state: Pick<DerivedState, 'nextInOrder'>;
   readonly #topic: string;
   readonly #queueId: number;
@@ -35,7 +35,7 @@ export class TurnOrder {
   }
 
   /**
-   * Message groups that waited only for a poll when the turn began, oldest first. With `only`, this includes messages
+   * Message groups that waited only for a poll when the round began, oldest first. With `only`, this includes messages
    * that another poll has just passed; `mayTake` decides whether they can be taken.
    */
   *ready(only: ReadonlySet<number> | null): Generator<WaitingMessages> {
