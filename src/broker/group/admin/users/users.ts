@@ -155,7 +155,7 @@ export class Users {
     const { locks, state } = this.#context;
     const isAdministrator = (each: User | null) => each?.isSuper === true && each.isEnabled;
     if (!isAdministrator(state.access.user(user))) return takeAway();
-    return locks.withLock('super users: ', async () => {
+    return locks.withLock('users: super', async () => {
       const [first, second] = state.access.users().filter(isAdministrator);
       if (first?.user === user && second === undefined)
         throw brokerError('lastSuperUser', { user });
