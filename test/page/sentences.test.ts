@@ -31,6 +31,7 @@ const NOT_SHOWN = [
   'site set {}',
   'site locate',
   'user: {}',
+  'users: super',
   'whole reset of {} in {}',
   'application/json; charset=utf-8',
   'topic {}',

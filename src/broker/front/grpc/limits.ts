@@ -92,7 +92,7 @@ export const FAILED_POLLS = {
 } as const;
 
 /** The polls of a simple consumer with several topics. */
-export const TOPIC_TURNS = {
+export const TOPIC_ROTATION = {
   /** How long it waits at all its other topics together. */
   roundMs: 1_000,
   waitMsMin: 100,

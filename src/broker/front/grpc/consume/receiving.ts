@@ -40,7 +40,7 @@ import { storageName } from '../resource-names.ts';
 import { CODE, OK, StatusError } from '../status-codes.ts';
 import { admitted, serve, type UnaryResponse } from '../unary.ts';
 import { FailedPolls } from './failed-polls.ts';
-import { TopicTurns } from './topic-turns.ts';
+import { TopicRotation } from './topic-rotation.ts';
 import { readableMessages } from './unreadable.ts';
 
 /** Content of one element of the stream: exactly one field. */
@@ -52,7 +52,7 @@ export type ReceiveMessageResponse =
 export type ReceiveCall = RequestCall<ReceiveMessageRequest, ReceiveMessageResponse>;
 
 export function receiveMessage(environment: Environment): (call: ReceiveCall) => void {
-  const memory = { failedPolls: new FailedPolls(), turns: new TopicTurns() };
+  const memory = { failedPolls: new FailedPolls(), rotation: new TopicRotation() };
   return (call) => environment.inFlight.track(answerPoll(environment, memory, call));
 }
 
@@ -91,7 +91,7 @@ async function answerPoll(
 
 interface Polling {
   readonly failedPolls: FailedPolls;
-  readonly turns: TopicTurns;
+  readonly rotation: TopicRotation;
   readonly signal: AbortSignal;
 }
 
@@ -123,7 +123,7 @@ async function receiveAsGuest(
   environment: Environment,
   call: ReceiveCall,
   caller: Caller,
-  { failedPolls, signal, turns }: Polling,
+  { failedPolls, signal, rotation }: Polling,
 ): Promise<readonly DeliveredMessage[]> {
   const { clock, connections, gateway, clientDrain, held } = environment;
   if (call.request.autoRenew) held.onPoll(laneOf(call), connections.signalOf(caller.peer));
@@ -133,7 +133,7 @@ async function receiveAsGuest(
     const subscription = environment.clients.settingsOf(caller.clientId)?.subscription;
     // A push consumer polls all its topics at once.
     const topicCount = call.request.autoRenew ? 1 : (subscription?.subscriptions.length ?? 1);
-    const turnMs = turns.waitMsMax(caller.clientId, topicCount);
+    const turnMs = rotation.waitMsMax(caller.clientId, topicCount);
     const waitMs = clientDrain.waitMs(Math.min(budget.waitMs, turnMs));
     const request = {
       ...toReceiveRequest(call.request, caller, waitMs),
@@ -149,7 +149,7 @@ async function receiveAsGuest(
       { caller, request, subscribed },
       response.messages,
     );
-    turns.onAnswer(caller.clientId, topicCount, messages.length === 0);
+    rotation.onAnswer(caller.clientId, topicCount, messages.length === 0);
     clientDrain.handedOut(caller.clientId, messages.length);
     return messages;
   } catch (error) {

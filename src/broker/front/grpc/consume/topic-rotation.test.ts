@@ -9,8 +9,8 @@ import {
 } from '../../../../../test/grpc/requests.ts';
 import { setUp } from '../../../../../test/grpc/set-up.ts';
 
-/** @returns how long the poll of each turn may wait, of the 2 s that it asks for */
-async function waitsOf(t: TestContext, names: string[], turns: string[], autoRenew = false) {
+/** @returns how long each poll may wait, of the 2 s that it asks for */
+async function waitsOf(t: TestContext, names: string[], polls: string[], autoRenew = false) {
   const { connect, gateway } = await setUp(t);
   await gateway.addTopic('other', 1);
   const client = connect('c');
@@ -18,9 +18,9 @@ async function waitsOf(t: TestContext, names: string[], turns: string[], autoRen
   const telemetry = client.telemetry();
   telemetry.say({ settings: { clientType: 3, subscription: { group: GROUP, subscriptions } } });
   await telemetry.commands(1);
-  for (const turn of turns) {
-    const topic = { name: turn.replace('empty ', '') };
-    if (topic.name === turn)
+  for (const poll of polls) {
+    const topic = { name: poll.replace('empty ', '') };
+    if (topic.name === poll)
       await send(
         client,
         aMessage({ messageId: `m${gateway.requests('receive').length}` }, { topic }),
@@ -32,9 +32,9 @@ async function waitsOf(t: TestContext, names: string[], turns: string[], autoRen
 }
 
 test('a simple consumer does not wait at an idle topic while another is busy', async (t) => {
-  const turns = ['orders', 'empty other', 'orders', 'empty other', 'empty orders', 'empty other'];
+  const polls = ['orders', 'empty other', 'orders', 'empty other', 'empty orders', 'empty other'];
   deepEqual(
-    await waitsOf(t, ['orders', 'other'], [...turns, 'other']),
+    await waitsOf(t, ['orders', 'other'], [...polls, 'other']),
     [1_000, 0, 0, 0, 0, 0, 1_000],
   );
 });

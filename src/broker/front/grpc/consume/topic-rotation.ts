@@ -1,13 +1,13 @@
 /**
- * A simple consumer polls its topics in turn, one in each call. While it waits at an idle topic, it gets nothing from the
+ * A simple consumer polls its topics in rotation, one in each call. While it waits at an idle topic, it gets nothing from the
  * others. So with several topics its polls are short, and do not wait at all while it finds messages.
  *
  * Its polls also rotate among the nodes, so each node decides by the share that it sees.
  */
 import { LruCache } from '../../../../base/lru-cache.ts';
-import { TOPIC_TURNS as LIMITS } from '../limits.ts';
+import { TOPIC_ROTATION as LIMITS } from '../limits.ts';
 
-export class TopicTurns {
+export class TopicRotation {
   /** By client: how many empty polls may still end at once. Only deliveries add to it, so no client spins. */
   readonly #credits = new LruCache<string, number>(LIMITS.clientsMax);
 
