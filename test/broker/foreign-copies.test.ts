@@ -2,11 +2,11 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { FOREIGN_COPIES } from '../../src/broker/group/messaging/pull/retry-limits.ts';
-import { unconsumedOffsets } from '../../src/broker/group/messaging/retention/unconsumed.ts';
 import { addressedTo } from '../../src/protocol/message/addressee.ts';
 import { MESSAGE_PROPERTY } from '../../src/protocol/message/message-properties.ts';
 import { encodeMessageRecord } from '../../src/protocol/message/message-record.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
+import { isAnyKept } from './is-kept.ts';
 import { aCluster, moveTo } from './move-scene.ts';
 import { PullingMember } from './pulling-member.ts';
 
@@ -37,7 +37,7 @@ async function finishOne(at: Fixture, kind: keyof typeof CONSUMERS) {
       await into.serve({ kind: 'putBack', topic: TOPIC, records, ...how }, 'putBack');
     },
     awaitCheck: () => clock.advanceSettling(FOREIGN_COPIES.checkPeriodMs),
-    isKept: () => Math.min(...unconsumedOffsets(replica.state)) < Infinity,
+    isKept: () => isAnyKept(replica.state, TOPIC),
     accountOf: async (group: string) => {
       const asked = { kind: 'topicAccount', topic: TOPIC, group, day: null } as const;
       const { balanced, counts } = (await serve(asked, 'topicAccount')).groups[0]!;

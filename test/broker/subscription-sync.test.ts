@@ -5,11 +5,11 @@ import { QueueOffset } from '../../src/base/units.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { itemIdOf } from '../../src/broker/group/core/metadata/item-ids.ts';
-import { unconsumedOffsets } from '../../src/broker/group/messaging/retention/unconsumed.ts';
 import { decodeMessageRecords } from '../../src/protocol/message/message-record.ts';
 import { spanReleaseOf } from '../../src/store/state/features/placement/span-releases.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
+import { isAnyKept } from './is-kept.ts';
 import { aCluster, moveTo } from './move-scene.ts';
 import { aRestorableCluster, backUp } from './restore-scene.ts';
 
@@ -91,7 +91,7 @@ test('a topic that clients have created counts a stopped consumer in every broke
     const { next } = c.replica.state.queueRange(TOPIC, queue.queueId);
     await c.commit({ kind: 'offsetSave', ...queue, queueOffset: next });
   }
-  notEqual(Math.min(...unconsumedOffsets(c.replica.state)), Infinity);
+  equal(isAnyKept(c.replica.state, TOPIC), true);
 });
 
 test('a new leader tells what the former one could not, and nothing is written twice', async (t) => {

@@ -18,7 +18,7 @@ test('the commands set, show and export a declared setting, and a deletion drops
   match(await said('topic create pay --once 7d'), /stores each ONCE_KEY once within 7 days/);
   match(await said('topic set pay --once 0 --dry-run'), /after {2}requires no ONCE_KEY/);
   match(await said('topic set pay --once 5ms'), /"once" must be from 1000 to/);
-  match(await said('topic describe pay'), /once within 7 days/);
+  match(await said('topic describe pay'), /once\swithin 7 days/);
   equal(JSON.parse(await said('topic set pay --once 1h -o json')).topic.onceMs, `${HOUR_MS}`);
   match(await said('definitions export --only topics'), /once: 1h/);
   await said('topic delete pay --yes');

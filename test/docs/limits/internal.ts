@@ -33,7 +33,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     ACCESS_LIMITS.pollersMax ACCESS_LIMITS.pollPauseMsMax`,
   'broker/front/classic/limits.ts':
     'MEMBER_NOTICES REMOTING_LIMITS.commitsRememberedMax REMOTING_LIMITS.failedPullMsMin REMOTING_LIMITS.loggedLengthMax',
-  'broker/front/grpc/limits.ts': `BACKGROUND_CALLS CLIENTS_ALIKE_MS_MAX
+  'broker/front/grpc/limits.ts': `BACKGROUND_CALLS
     CLIENT_REPORT_INTERVAL_MS_MAX CLIENT_REPORT_INTERVAL_MS_MIN FAILED_POLLS TOPIC_ROTATION GRANT_MS_MAX LISTED_CLIENTS_MAX LEAVE_LIMITS.activeClientCountMax`,
   'broker/front/http/limits.ts':
     'API_LIMITS.sharedMax API_LIMITS.sharedMsMax API_LIMITS.sharedMsMin API_LIMITS.staleMsMax',

@@ -23,8 +23,6 @@ export const SETTINGS_REPEAT_MS = 1_000;
 
 /** A client counts as gone this long after its last stream closed: clients re-create streams quickly. */
 export const CLIENT_GONE_GRACE_MS = 2_500;
-/** Streams with one client id that open within this time on different connections belong to two clients. */
-export const CLIENTS_ALIKE_MS_MAX = 10_000;
 /** RocketMQ's expiry of silent clients. */
 export const CLIENT_SILENCE_MS_MAX = 120_000;
 export const CLIENT_SWEEP_MS = 10_000;

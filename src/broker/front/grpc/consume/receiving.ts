@@ -133,8 +133,8 @@ async function receiveAsGuest(
     const subscription = environment.clients.settingsOf(caller.clientId)?.subscription;
     // A push consumer polls all its topics at once.
     const topicCount = call.request.autoRenew ? 1 : (subscription?.subscriptions.length ?? 1);
-    const turnMs = rotation.waitMsMax(caller.clientId, topicCount);
-    const waitMs = clientDrain.waitMs(Math.min(budget.waitMs, turnMs));
+    const rotationMs = rotation.waitMsMax(caller.clientId, topicCount);
+    const waitMs = clientDrain.waitMs(Math.min(budget.waitMs, rotationMs));
     const request = {
       ...toReceiveRequest(call.request, caller, waitMs),
       ...environment.clients.litenessOf(caller),
