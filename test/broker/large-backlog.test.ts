@@ -89,11 +89,15 @@ test('with 16 times the messages, a start and each look-up read at most a few mo
     const start = kv.readCount;
     const head = kv.readsOf(() => ok(state.queueUnit(TOPIC, 0, QueueOffset(0))));
     const lag = kv.readsOf(() => state.progress(GROUP, TOPIC, 0));
-    const byTime = kv.readsOf(() => equal(firstStoredFrom(state, TOPIC, 1, 401), 100));
+    const byTime = kv.readsOf(() =>
+      equal(firstStoredFrom(state, TOPIC, 1, count - 3), count / 4 - 1),
+    );
     return { start, head, lag, byTime };
   };
   const [small, large] = [await readsWith(1_024), await readsWith(16 * 1_024)];
-  deepEqual(large, { ...small, byTime: small.byTime + Math.log2(16) });
+  deepEqual({ ...large, byTime: 0 }, { ...small, byTime: 0 });
+  // The search doubles its step and then halves it.
+  ok(large.byTime <= small.byTime + 2 * Math.log2(16), `${large.byTime} after ${small.byTime}`);
 });
 
 test('the last chunk of a queue is read again after an append, and reads keep no tails', async () => {
