@@ -1,4 +1,5 @@
 /** A classic send is stored and answered in the same way, whether it reaches the leader as a draft or decoded. */
+
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
@@ -9,6 +10,7 @@ import { viewOf } from '../../src/base/bytes.ts';
 import { BrokerError, type BrokerGateway } from '../../src/broker/common/broker-api.ts';
 import { placeOfId } from '../../src/broker/front/classic/place-id.ts';
 import { MessageSpans } from '../../src/broker/front/opentelemetry/message-spans.ts';
+import { SentReceipts } from '../../src/broker/front/sessions/sent-receipts.ts';
 import { RecordBatch } from '../../src/broker/group/core/leader/record-batch.ts';
 import { readMessageAt } from '../../src/broker/group/core/messages/message-reader.ts';
 import {
@@ -87,6 +89,13 @@ async function openPort(t: TestContext) {
   return { ...fixture, path, served, send, sendBatch, breakConnection };
 }
 
+/** Every send that the leader knows is then a retry. classic-proof.test.ts shows when a node has that proof. */
+function proveEveryRetry(t: TestContext): void {
+  const fate = { kind: 'receiptFate', isHeard: false, isUnanswered: true } as const;
+  t.mock.method(SentReceipts.prototype, 'answer', async () => fate);
+  t.mock.method(SentReceipts.prototype, 'prove', async () => true);
+}
+
 type Port = Awaited<ReturnType<typeof openPort>>;
 
 /** The answer and the stored messages, without the port of the client. */
@@ -147,6 +156,7 @@ const aSend = fc.record({
 });
 
 test('each send has the same answer and record on both paths, and its retry on the other path is recognised', async (t) => {
+  proveEveryRetry(t);
   const [short, general] = [await openPort(t), await openPort(t)];
   let [runCount, shortCount] = [0, 0];
   await fc.assert(
@@ -187,6 +197,7 @@ const aBatch = fc.record({
 });
 
 test('each batch has the same answer and records on both paths, and its retry on the other path is recognised', async (t) => {
+  proveEveryRetry(t);
   const [short, general] = [await openPort(t), await openPort(t)];
   let [runCount, shortCount] = [0, 0];
   await fc.assert(
@@ -377,6 +388,7 @@ async function openGuarded(
 for (let bits = 0; bits < 8; bits++) {
   const on = { access: (bits & 1) > 0, quota: (bits & 2) > 0, spans: (bits & 4) > 0 };
   test(`a send, its retry and a refusal are each one request of drafts, with ${JSON.stringify(on)}`, async (t) => {
+    proveEveryRetry(t);
     const { broker, kinds, reconnect, send } = await openGuarded(t, on);
     const first = await send('alice', 'a');
     await reconnect();

@@ -110,7 +110,8 @@ async function closeWayBack({ cluster, operator, released }: Group): Promise<voi
   // It may end before it is ready.
   await Promise.allSettled([cluster.startNode('n3')]);
   equal(await cluster.exitOf('n3'), EXIT_CODE.programTooOld);
-  const sentence = /it requires an mq-raft of feature level/;
+  // It meets the level in the log, or before that the checksums of the derived database.
+  const sentence = /requires (an mq-raft of feature level|a newer mq-raft)/;
   await waitFor(`${sentence} in its log`, async () => sentence.test(cluster.logOf('n3')) || null);
   released.delete('n3');
   await cluster.startNode('n3');

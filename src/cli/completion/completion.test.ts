@@ -1,5 +1,8 @@
 import { equal, match, ok } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
 import { buildProgram } from '../main.ts';
@@ -79,9 +82,9 @@ const PROLOGUES: Readonly<Record<Shell, string>> = {
   fish: '',
 };
 const RUNS: Readonly<Record<Shell, readonly string[]>> = {
-  bash: ['bash', '-c'],
-  zsh: ['zsh', '-fc'],
-  fish: ['fish', '--no-config', '-c'],
+  bash: ['bash'],
+  zsh: ['zsh', '-f'],
+  fish: ['fish', '--no-config'],
 };
 
 async function offered(shell: Shell, words: readonly string[]): Promise<readonly string[]> {
@@ -89,7 +92,12 @@ async function offered(shell: Shell, words: readonly string[]): Promise<readonly
   await terminal.run('completion', shell);
   const script = `${PROLOGUES[shell]}${terminal.stdout.text}\n${LINES[shell](words)}`;
   const [program = '', ...args] = RUNS[shell];
-  const { stdout, stderr } = spawnSync(program, [...args, script], { encoding: 'utf8' });
+  // A script can be longer than the 128 KiB that Linux allows in an argument.
+  const folder = mkdtempSync(join(tmpdir(), 'mq-raft-completion-'));
+  writeFileSync(join(folder, 'script'), script);
+  const command = [...args, join(folder, 'script')];
+  const { stdout, stderr } = spawnSync(program, command, { encoding: 'utf8' });
+  rmSync(folder, { recursive: true });
   equal(stderr, '', `${shell}: ${words.join(' ')}`);
   const offers = stdout.split('\n').map((line) => line.split('\t')[0] ?? '');
   const current = words.at(-1) ?? '';

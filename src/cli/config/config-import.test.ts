@@ -123,6 +123,12 @@ test('a file of another kind is refused', async () => {
   }
 });
 
+test('the import does not choose an open mode for a broker that other machines reach', async () => {
+  const { text, told } = await imported('brokerIP1=10.0.0.5');
+  doesNotMatch(text, /^access-mode/m);
+  match(told, /starts only with an access-mode/);
+});
+
 test('a broker that checked its callers goes on checking them', async () => {
   for (const word of ['aclEnable', 'authenticationEnabled', 'authorizationEnabled']) {
     const { terminal, text, told } = await imported(`${word}=TRUE`);

@@ -50,12 +50,13 @@ export const configImportVerb: Verb = {
   description: 'convert a broker.conf, namesrv.conf or plain_acl.yml of RocketMQ',
   help: `Reports how each key is translated. RocketMQ's own files are left alone.
 The accounts of a plain_acl.yml become a file for \`mq-raft definitions apply\`.
-A master and its slaves become one broker group: import each file with the same --members.
+A master and its slaves become one broker group: import each file with the same
+--members.
 
 Examples:
   mq-raft config import /opt/rocketmq/conf/broker.conf --dry-run
   mq-raft config import broker.conf --node-id n1 --out /etc/mq-raft/n1.yaml
-  mq-raft config import slave.conf --members n0=mq0:10912,n1=mq1:10912,n2=mq2:10912
+  mq-raft config import slave.conf --members n0=a:10912,n1=b:10912,n2=c:10912
   mq-raft config import namesrv.conf
   mq-raft config import plain_acl.yml`,
   build: (command, run) =>

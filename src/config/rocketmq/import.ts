@@ -104,7 +104,7 @@ export function importBroker(properties: readonly Property[], choice: ImportChoi
   setRules(file);
   file.setTls();
   const notes = [
-    ...setAccess(file),
+    ...setAccess(file, bound),
     ...(nameServers.length === 0
       ? []
       : [
@@ -137,9 +137,11 @@ function peersOf(
     const cut = peer.indexOf('-');
     return [peer.slice(0, cut), peer.slice(cut + 1)] as const;
   });
-  const word = Object.keys(REPLICA_VALUES).find((each) =>
-    REPLICA_VALUES[each]?.test(file.text(each) ?? ''),
-  );
+  // RocketMQ BrokerStartup gives a master the id 0, whatever its file says.
+  const isMaster = /master$/i.test(file.text('brokerRole') ?? '');
+  const word = Object.keys(REPLICA_VALUES)
+    .filter((each) => !isMaster || each !== 'brokerId')
+    .find((each) => REPLICA_VALUES[each]?.test(file.text(each) ?? ''));
   if (peers.length > 0 || word === undefined) return peers;
   throw new MembersNeeded(
     `line ${file.lineOf(word)}: ${word}=${file.text(word)} makes it one of several replicas, and alone it would keep a second log under the same broker name`,
@@ -153,10 +155,14 @@ const REPLICA_VALUES: Readonly<Record<string, RegExp>> = {
 };
 
 /** @returns the steps that are left to the operator */
-function setAccess(file: GivenFile): readonly string[] {
+function setAccess(file: GivenFile, bound: string): readonly string[] {
   const words = ACCESS_WORDS.filter((word) => file.flag(word) === true);
-  file.set('access-mode', words.length === 0 ? 'off' : 'enforce', words);
-  if (words.length === 0) return [];
+  if (words.length === 0) {
+    const choose =
+      'the broker starts only with an access-mode: add enforce, local-admin or off (docs/access.md)';
+    return bound === LOOPBACK ? [] : [choose];
+  }
+  file.set('access-mode', 'enforce', words);
   file.set('access-key-file', ACCESS_KEY_FILE, []);
   if (words.join() === 'authenticationEnabled')
     file.warn('authenticationEnabled', 'permissions are checked too, so every user needs rules');

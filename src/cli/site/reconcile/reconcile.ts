@@ -57,7 +57,8 @@ export const reconcileVerb: Verb = {
     'list the messages lost in a site failover or with a broker group, from old directories',
   help: `The directories are only read. Give all that you have, of all broker groups.
 --resend stores each message once, however often you run it.
-It also takes the directory of a member that \`mq-raft check\` names after a rolled-back disk.
+It also takes the directory of a member that \`mq-raft check\` names after a
+rolled-back disk.
 
 Examples:
   mq-raft site reconcile /mnt/old/n1 /mnt/old/n2 --export lost.jsonl

@@ -25,8 +25,8 @@ async function waitsOf(t: TestContext, names: string[], polls: string[], autoRen
         client,
         aMessage({ messageId: `m${gateway.requests('receive').length}` }, { topic }),
       );
-    const poll = { messageQueue: { topic }, longPollingTimeout: { seconds: 2 }, autoRenew };
-    await receiveMessages(client, aPoll(poll));
+    const fields = { messageQueue: { topic }, longPollingTimeout: { seconds: 2 }, autoRenew };
+    await receiveMessages(client, aPoll(fields));
   }
   return gateway.requests('receive').map(({ waitMs }) => waitMs);
 }
