@@ -41,7 +41,6 @@ namesrvAddr=10.0.0.1:9876; 10.0.0.2:9876;`);
     remoting: '0.0.0.0:10911',
     raft: '0.0.0.0:40911',
     http: '0.0.0.0:9910',
-    'access-mode': 'off',
     namesrv: ['10.0.0.1:9876', '10.0.0.2:9876'],
     // 0 hours are no time there, and for ever here.
     'retention-hours': 1,
