@@ -113,7 +113,8 @@ function isInGap({ sends }: Ledger, reset: Reset, send: Send, place: Place): boo
       (copy) =>
         (isReached || (isEarlier(copy) && isRewound(copy))) &&
         isLeft(copy) &&
-        (copy.isCarried || own.every(({ brokerGroup }) => brokerGroup !== copy.brokerGroup)),
+        (copy.carriedMs !== undefined ||
+          own.every(({ brokerGroup }) => brokerGroup !== copy.brokerGroup)),
     );
   });
 }
