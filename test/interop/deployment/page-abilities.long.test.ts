@@ -100,6 +100,7 @@ async function createAndSend({ client, fill, open, page, press, see }: Scene): P
     keepsUnconsumed: false,
   });
   await page.reload();
+  await see('expire');
   await press('Change');
   await press('Keep unconsumed messages');
   await see('are kept');
