@@ -13,7 +13,7 @@ import type { BrokerRequest } from './broker-api.ts';
 import { MESSAGE_LIMITS } from './limits/messages.ts';
 
 /** This exceeds every valid name. Handles keep the length of a name in one byte, and database keys hold several names. */
-const NAME_SIZE_BYTES_MAX = 255;
+export const NAME_SIZE_BYTES_MAX = 255;
 
 /** @throws BrokerError */
 export function checkRequestBounds(request: BrokerRequest): void {

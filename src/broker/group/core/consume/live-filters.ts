@@ -4,6 +4,7 @@
  * Invariant: a pull or poll skips no message that another live filter accepts (filter-watch.ts). The filters are in the
  * log before the request is served, so that this holds under the next leader too. Below level 7 there are no rivals.
  */
+
 import { LruCache } from '../../../../base/lru-cache.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
@@ -30,6 +31,7 @@ import {
 } from '../../../common/limits/consume.ts';
 import { PULL_LIMITS } from '../../../common/limits/pull.ts';
 import { TOOLS_GROUP } from '../../../common/names.ts';
+import { NAME_SIZE_BYTES_MAX } from '../../../common/request-bounds.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { MessageLocks } from '../leader/message-locks.ts';
 import type { Proposer } from '../leader/proposer.ts';
@@ -111,6 +113,7 @@ export class LiveFilters {
     const subscriptions = new Map<string, Subscription>();
     for (const { group, filters = [] } of groups) {
       for (const { topic, ...held } of filters) {
+        if (!mayExist({ group, topic })) continue;
         const key = keyOf({ group, topic });
         subscriptions.set(key, { group, topic });
         holdings.set(key, [...(holdings.get(key) ?? []), ...this.#holding(held, 'heartbeat')]);
@@ -125,6 +128,7 @@ export class LiveFilters {
   }
 
   async told(from: string, told: ToldFilters): Promise<void> {
+    if (!mayExist(told)) return;
     const holdings = told.filters.flatMap((held) => this.#holding(held, 'word'));
     const untilMs = this.#nowMs + LIMITS.presumedMs;
     this.watchOf(told).words.set(from, { holdings, takeover: told.takeover, untilMs });
@@ -309,4 +313,9 @@ function lengthOf(filter: MessageFilter): number {
 function keyOf({ group, topic }: Subscription): string {
   // Names have no blanks.
   return `${group} ${topic}`;
+}
+
+/** A heartbeat can name anything. A longer name belongs to no topic or consumer group, and may not fit into a key. */
+function mayExist({ group, topic }: Subscription): boolean {
+  return Math.max(group.length, topic.length) <= NAME_SIZE_BYTES_MAX;
 }

@@ -151,9 +151,11 @@ export class Pulling {
       membersReport: decided(async ({ bootId, groups, leftGroups = [] }) => {
         for (const group of leftGroups) this.ownership.onLeft(group);
         const recording = filters.reported(bootId, groups, leftGroups);
-        const listed = this.#members.report(bootId, groups);
-        await recording;
-        return { kind: 'members', groups: listed };
+        try {
+          return { kind: 'members', groups: this.#members.report(bootId, groups) };
+        } finally {
+          await recording;
+        }
       }),
       filtersTell: decided(async ({ from, subscriptions }) => {
         await Promise.all(subscriptions.map((each) => filters.told(from, each)));
