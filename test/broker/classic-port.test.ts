@@ -238,6 +238,26 @@ test('a pull without a filter has that of the last heartbeat', async (t) => {
   equal((await pull(client, 0, { ...plain, subVersion: 2 })).code, CODE.subscriptionNotLatest);
 });
 
+test("a member that reconnects keeps its own filter, and gets no other member's", async (t) => {
+  const { client, connect } = await start(t);
+  await sent(client, 'a', { TAGS: 'a' });
+  await sent(client, 'b', { TAGS: 'b' });
+  const plain = { sysFlag: 0, subscription: '', subVersion: 1 };
+  const pullAfterReconnect = async (more = {}) => pull(await connect(), 0, { ...plain, ...more });
+  const comeAndGo = async (clientId: string, tag: string) => {
+    const member = await connect();
+    await member.ask(REQUEST.heartbeat, {}, heartbeat(clientId, tag));
+    await member.hangUp();
+  };
+  await client.ask(REQUEST.heartbeat, {}, heartbeat('stays', 'a'));
+  equal((await pullAfterReconnect()).code, CODE.subscriptionNotExist);
+  await comeAndGo('one', 'a');
+  deepEqual(bodiesIn(await pullAfterReconnect()), ['a']);
+  equal((await pullAfterReconnect({ subVersion: 2 })).code, CODE.subscriptionNotExist);
+  await comeAndGo('two', 'b');
+  equal((await pullAfterReconnect()).code, CODE.subscriptionNotExist);
+});
+
 test('who asks for an offset while there is no leader is cut off, and told nothing wrong', async (t) => {
   const { client, clock, replica } = await start(t);
   await sent(client, 'a');

@@ -119,6 +119,7 @@ test('a member that has not named itself on a new connection is not taken for th
   const scene = await open(t, 1);
   const [old, next] = [await scene.join(PAID), await scene.join(BOTH)];
   await run(scene, 1, old, next);
+  await old.client.hangUp();
   old.client = await scene.connect();
   await scene.sendAll(['paid-0', 'refunded-0']);
   await run(scene, 3, old, next);

@@ -19,10 +19,8 @@ for (const path of regressionPaths('open')) {
     const { note, script, violation } = readRegression(path);
     const { violations } = (await runScript(script)).ledger;
     t.diagnostic(`${violations.length === 0 ? 'It no longer shows' : 'It still shows'}: ${note}`);
-    // A skipped message is also missing from the lag.
-    const own = violation === 'unaccounted' ? [violation, 'lagTooLow'] : [violation];
     deepEqual(
-      violations.flatMap(({ kind, sentence }) => (own.includes(kind) ? [] : sentence)),
+      violations.flatMap(({ kind, sentence }) => (kind === violation ? [] : sentence)),
       [],
     );
   });

@@ -85,8 +85,6 @@ export const pull = defineRequest('pull', 60, {
     hasShownFile: field(26, optional(flag)),
     /** With `topicNumber`: the `epoch` of the same answer. */
     answeredEpoch: field(27, optional(u32)),
-    /** The node lacks this member's heartbeat, and has taken the filter from another member's. */
-    isFilterAssumed: field(28, optional(flag)),
     ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),

@@ -31,8 +31,8 @@ export const INTERNAL: Readonly<Record<string, string>> = {
   'broker/front/access/limits.ts': `ACCESS_LIMITS.brokerAddressAgeMsMax ACCESS_LIMITS.brokerLookupMsMax
     ACCESS_LIMITS.delayedRefusalsBytesMax ACCESS_LIMITS.failingConnectionsMax ACCESS_LIMITS.verdictsPerUserMax
     ACCESS_LIMITS.pollersMax ACCESS_LIMITS.pollPauseMsMax`,
-  'broker/front/classic/limits.ts':
-    'MEMBER_NOTICES REMOTING_LIMITS.commitsRememberedMax REMOTING_LIMITS.failedPullMsMin REMOTING_LIMITS.loggedLengthMax',
+  'broker/front/classic/limits.ts': `REMOTING_LIMITS.closedCountMax REMOTING_LIMITS.closedPerHostMax REMOTING_LIMITS.closedLengthMax
+    MEMBER_NOTICES REMOTING_LIMITS.commitsRememberedMax REMOTING_LIMITS.failedPullMsMin REMOTING_LIMITS.loggedLengthMax`,
   'broker/front/grpc/limits.ts': `BACKGROUND_CALLS
     CLIENT_REPORT_INTERVAL_MS_MAX CLIENT_REPORT_INTERVAL_MS_MIN FAILED_POLLS TOPIC_ROTATION GRANT_MS_MAX LISTED_CLIENTS_MAX LEAVE_LIMITS.activeClientCountMax`,
   'broker/front/http/limits.ts':

@@ -72,6 +72,12 @@ export const REMOTING_LIMITS = {
   commitPeriodMs: 1_000,
   /** Queues per connection for which the last save is remembered. */
   commitsRememberedMax: 10_000,
+  /** Hosts, consumer groups and topics whose closed subscriptions are remembered. Other members wait for their heartbeat. */
+  closedCountMax: 4_096,
+  /** Closed subscriptions that are remembered for each of those. */
+  closedPerHostMax: 8,
+  /** Characters of the names, and of the filter, of a closed subscription. */
+  closedLengthMax: 1_024,
   reportPeriodMs: 5_000,
   /** The same while members have different filters, and so may have to take over each other's queues. */
   mixedReportPeriodMs: 1_000,

@@ -14,6 +14,7 @@ import {
 } from '../../../common/broker-api.ts';
 import { filterText } from '../../../common/parse-sql-filter.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
+import { ClosedSubscriptions } from './closed-subscriptions.ts';
 import type { ConsumerGroup, Heartbeat, Subscription } from './heartbeat-body.ts';
 import { HeartbeatShares } from './heartbeat-shares.ts';
 import { LastPulls } from './last-pulls.ts';
@@ -36,13 +37,12 @@ const NO_MEMBERS: Members = new Map();
 export class LocalMembers {
   readonly pulls: LastPulls;
   readonly starts: QueueStarts;
+  readonly closed = new ClosedSubscriptions();
   /** Clients by producer group. */
   readonly producers = new SetMap<Peer>();
   readonly #byClientId = new SetMap<Peer>();
   readonly #shares = new HeartbeatShares();
   readonly #filters = new MemberFilters();
-  /** By consumer group and topic: the answers of `subscriptionOf` since the last heartbeat in that group. */
-  readonly #newest = new Map<string, Map<string, Subscription>>();
   readonly #options: LocalMembersOptions;
   readonly #notices: MemberNotices;
   readonly #peers = new Set<Peer>();
@@ -83,7 +83,6 @@ export class LocalMembers {
     this.#byClientId.add(heartbeat.clientId, peer);
     for (const group of heartbeat.producerGroups) this.producers.add(group, peer);
     for (const group of heartbeat.consumerGroups.keys()) {
-      this.#newest.delete(group);
       const members = this.#byGroup.get(group) ?? new Set();
       this.#byGroup.set(group, members.add(peer));
     }
@@ -96,6 +95,7 @@ export class LocalMembers {
   }
 
   async left(peer: Peer): Promise<void> {
+    if (this.#peers.has(peer)) this.closed.note(peer);
     this.#unlist(peer);
     this.#shares.release(peer);
     if (this.#peers.delete(peer) && namesIn(peer.heartbeat) !== '') await this.#report();
@@ -121,18 +121,12 @@ export class LocalMembers {
   }
 
   /** The newest subscription among the members of the consumer group. */
-  subscriptionOf(group: string, topic: string): Subscription | null | undefined {
-    let found: Subscription | null | undefined = this.#newest.get(group)?.get(topic);
-    if (found !== undefined) return found;
-    for (const { heartbeat } of this.consumersOf(group)) {
-      const known = heartbeat?.consumerGroups.get(group);
-      if (known === undefined) continue;
-      const subscription = known.subscriptions.get(topic) ?? null;
-      if ((subscription?.version ?? -1) >= (found?.version ?? -1))
-        found = subscription ?? found ?? null;
-    }
-    if (found) this.#newest.set(group, (this.#newest.get(group) ?? new Map()).set(topic, found));
-    return found;
+  subscriptionOf(group: string, topic: string): Subscription | undefined {
+    return [...this.consumersOf(group)]
+      .flatMap(
+        ({ heartbeat }) => heartbeat?.consumerGroups.get(group)?.subscriptions.get(topic) ?? [],
+      )
+      .sort((a, b) => b.version - a.version)[0];
   }
 
   /** null: not all nodes have reported their members yet. */
@@ -226,7 +220,6 @@ export class LocalMembers {
     this.#byClientId.delete(peer.heartbeat.clientId, peer);
     for (const group of peer.heartbeat.producerGroups) this.producers.delete(group, peer);
     for (const group of peer.heartbeat.consumerGroups.keys()) {
-      this.#newest.delete(group);
       const members = this.#byGroup.get(group);
       members?.delete(peer);
       if (members?.size !== 0) continue;

@@ -18,7 +18,13 @@ const userOf = (name: string) => ({ kind: 'user', name, from: '10.0.0.1' }) as c
 
 function peerOf(user: string, signal = new AbortController().signal): Peer {
   const seat = { holder: { user } };
-  return { seat, signal, heartbeat: null, notify: () => true } as unknown as Peer;
+  return {
+    address: '10.0.0.1:1',
+    seat,
+    signal,
+    heartbeat: null,
+    notify: () => true,
+  } as unknown as Peer;
 }
 
 function heartbeatOf(clientID: string, groupCount: number, subVersion = 1): Heartbeat {
@@ -131,7 +137,7 @@ test('a pull with a huge name leaves no note', () => {
   throws(() => new LastPulls(new ManualClock()).note(peerOf('a'), queue), BrokerError);
 });
 
-test('pulls and replies do not visit the other members', async () => {
+test('replies do not visit the other members', async () => {
   const gateway = {
     call: async (report: object) => ({ ...report, kind: 'members' }),
   } as unknown as BrokerGateway;
@@ -145,7 +151,7 @@ test('pulls and replies do not visit the other members', async () => {
     const { heartbeat } = peer;
     Object.defineProperty(peer, 'heartbeat', { get: () => ++visitCount && heartbeat });
   }
-  deepEqual([versionOf(), members.named('c7').length, visitCount], [49, 1, 0]);
+  deepEqual([members.named('c7').length, visitCount], [1, 0]);
   await members.left(peers[49]!);
   deepEqual([versionOf(), members.named('c49')], [48, []]);
   members.close();

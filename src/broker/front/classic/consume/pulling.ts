@@ -12,6 +12,7 @@ import {
   type AnswerTo,
   ask,
   BrokerError,
+  type MessageFilter,
   type PullOutcome,
   type PullRequest,
 } from '../../../common/broker-api.ts';
@@ -42,7 +43,7 @@ const CODE_OF: Readonly<Record<PullOutcome, number>> = {
 export const pullMessage: Handler = async ({ fields }, peer, environment) => {
   const header = readExt(PULL, fields);
   const { brokerName, group, topic, queueId, sysFlag } = header;
-  const { filter, ...assumed } = filterFor(header, peer, environment);
+  const filter = filterFor(header, peer, environment);
   environment.members.pulls.note(peer, header);
   if ((sysFlag & PULL_FLAG.commitOffset) !== 0) noteCommit(header, peer, environment);
   const mayWait = (sysFlag & PULL_FLAG.suspend) !== 0;
@@ -61,7 +62,6 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     topic,
     queueId,
     filter,
-    ...assumed,
     queueOffset,
     waitMs,
     countMax: Math.min(countMax, 0xffff),
@@ -162,29 +162,21 @@ function broadcastFields(header: PullHeader, peer: Peer, { members }: Environmen
   return { broadcaster, ...members.pulls.originOf(peer, header, header.queueOffset) };
 }
 
-/**
- * Takes the filter from the pull, or from the member's heartbeat. Without that it takes another member's, although the client
- * drops what its own filter rejects.
- */
-function filterFor(
-  header: PullHeader,
-  { heartbeat }: Peer,
-  { members }: Environment,
-): Pick<PullRequest, 'filter' | 'isFilterAssumed'> {
-  const { group, topic, sysFlag, subscription, expressionType } = header;
-  if ((sysFlag & PULL_FLAG.subscription) !== 0)
-    return { filter: filterOf(subscription, expressionType) };
-  const own = heartbeat?.consumerGroups.get(group)?.subscriptions.get(topic);
-  if (own !== undefined && own.version >= header.subscriptionVersion) return { filter: own.filter };
-  const known = members.subscriptionOf(group, topic);
-  if (known === undefined || known === null) {
+/** Takes the filter from the pull, or from this member's heartbeat. */
+function filterFor(header: PullHeader, peer: Peer, { members }: Environment): MessageFilter {
+  const { group, topic, sysFlag, subscription, subscriptionVersion, expressionType } = header;
+  if ((sysFlag & PULL_FLAG.subscription) !== 0) return filterOf(subscription, expressionType);
+  const own =
+    peer.heartbeat === null
+      ? members.closed.find(peer, group, topic, subscriptionVersion)
+      : peer.heartbeat.consumerGroups.get(group)?.subscriptions.get(topic);
+  if (own === undefined) {
     throw new Refusal(
       CODE.subscriptionNotExist,
       `Consumer group "${group}" has not subscribed to topic "${topic}" yet. Retry after its next heartbeat.`,
     );
   }
-  if (known.version >= header.subscriptionVersion)
-    return { filter: known.filter, isFilterAssumed: true };
+  if (own.version >= subscriptionVersion) return own.filter;
   throw new Refusal(
     CODE.subscriptionNotLatest,
     `The subscription of consumer group "${group}" to topic "${topic}" has changed. Retry after its next heartbeat.`,

@@ -14,8 +14,8 @@ export class PullRivals {
   }
 
   async note(request: LocalPull, { condition }: Matcher): Promise<void> {
-    const { broadcaster, filter, group, isFilterAssumed, topic } = request;
-    if (broadcaster !== undefined || isFilterAssumed || topic === retryTopicOf(group)) return;
+    const { broadcaster, filter, group, topic } = request;
+    if (broadcaster !== undefined || topic === retryTopicOf(group)) return;
     await this.#context.filters.pulled(request, { condition, filter });
   }
 
@@ -36,11 +36,9 @@ export class PullRivals {
 
   #rivalriesOf(request: LocalPull, { condition }: Matcher): readonly Rivalry[] {
     const { filters, state } = this.#context;
-    const { group, isFilterAssumed, member, topic } = request;
-    if (topic !== retryTopicOf(group)) {
-      const [own, clientId] = isFilterAssumed ? [null, undefined] : [condition, member];
-      return [{ topic, own, others: filters.ofOthers(request, clientId) }];
-    }
+    const { group, member, topic } = request;
+    if (topic !== retryTopicOf(group))
+      return [{ topic, own: condition, others: filters.ofOthers(request, member) }];
     // Members pull their retries without a filter, and pass them to a listener that may not know the tag.
     const origins = state.topicsOf(group).filter((each) => each !== topic);
     return origins.map((origin) => {
