@@ -122,6 +122,7 @@ test('a member that has not named itself on a new connection is not taken for th
   await old.client.hangUp();
   old.client = await scene.connect();
   await scene.sendAll(['paid-0', 'refunded-0']);
+  await old.pull();
   await run(scene, 3, old, next);
   deepEqual([old.got, next.got], [['paid-0'], ['refunded-0']]);
 });

@@ -50,7 +50,7 @@ export const archiveReport = defineRequest('archiveReport', 2016, {
     firstIndex: field(6, logIndex),
     /** Whether this log has the reported entry. `unknown`: no entry was reported, or it has expired. */
     hasEnd: field(7, word(['unknown', 'yes', 'no'])),
-    /** Who has the lease. `new`: another archiver may have written since this one last had it. */
+    /** The holder of the lease. `new`: another archiver may have written since this one last had it. */
     turn: field(8, word(['other', 'new', 'same'])),
     /** The setting `archive`. */
     requiredUrl: field(9, text),

@@ -58,7 +58,7 @@ function padded(signature: Buffer): Buffer {
   return Buffer.concat([Buffer.alloc(sizeBytes - signature.length), signature]);
 }
 
-/** What is not DER, such as an RSA signature, has no such forms. */
+/** A signature that is not DER-encoded, such as an RSA one, has only one form. */
 function unlessUnreadable(forms: () => readonly Buffer[]): readonly Buffer[] {
   try {
     return forms();
