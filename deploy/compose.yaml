@@ -1,3 +1,4 @@
+# export MQ_RAFT_BROKER_ACCESS_MODE=off    # only in a network that you trust
 # docker compose -f deploy/compose.yaml up
 #
 # Three brokers and two name servers for clients on this machine. MQ_RAFT_HOST is what clients on others use to
@@ -22,8 +23,8 @@ x-broker: &broker
     MQ_RAFT_BROKER_DIR: /data/broker
     MQ_RAFT_BROKER_RAFT: 0.0.0.0:10912
     MQ_RAFT_BROKER_HTTP: 0.0.0.0:9910
-    # No credentials. The raft port is not published; administer with: docker compose -f deploy/compose.yaml exec n1 mq-raft ...
-    MQ_RAFT_BROKER_ACCESS_MODE: "off"
+    # The raft port is not published; administer with: docker compose -f deploy/compose.yaml exec n1 mq-raft ...
+    MQ_RAFT_BROKER_ACCESS_MODE: ${MQ_RAFT_BROKER_ACCESS_MODE:?set it to off if anybody who reaches this machine may send and consume, or see docs/access.md}
     MQ_RAFT_BROKER_AUTO_CREATE_TOPICS: "true"
 
 x-namesrv: &namesrv

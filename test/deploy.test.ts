@@ -37,6 +37,9 @@ function assertStarts(what: string, args: readonly string[], variables: Variable
   ok(start.origins.get('access-mode')?.kind !== 'default', `${what} chooses no access mode`);
 }
 
+/** Compose stops with the text if the variable is not set. */
+const REQUIRED = /^\$\{MQ_RAFT_BROKER_ACCESS_MODE:\?.+\}$/;
+
 test('the brokers of the compose file have settings that they take', () => {
   const { services } = parse(read('deploy/compose.yaml'), { merge: true }) as {
     readonly services: Readonly<
@@ -49,8 +52,9 @@ test('the brokers of the compose file have settings that they take', () => {
   equal(brokers.length, 3);
   for (const [name, { command, environment = {} }] of brokers) {
     equal(command[0], 'mq-raft-broker');
+    ok(REQUIRED.test(environment['MQ_RAFT_BROKER_ACCESS_MODE'] ?? ''), 'the operator chooses');
     const given = Object.entries(environment).map(([key, value]) => {
-      return [key, value.replace(/\$\{MQ_RAFT_HOST:-(.*)\}/, '$1')];
+      return [key, value.replace(/\$\{MQ_RAFT_HOST:-(.*)\}/, '$1').replace(REQUIRED, 'off')];
     });
     assertStarts(name, command.slice(1), Object.fromEntries(given));
   }

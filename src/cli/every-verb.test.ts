@@ -86,7 +86,7 @@ const ROWS: Readonly<Record<string, Row>> = {
     leaderless: [8, /^$/],
   },
   'cluster init': {
-    args: ['--voters', 'n1=a:1,n2=b:1,n3=c:1', '--cluster-id', 'pay'],
+    args: ['--voters', 'n1=a:1,n2=b:1,n3=c:1', '--cluster-id', 'pay', '--access-mode', 'off'],
     kind: 'init',
     table: /n3\.yaml$/m,
     leaderless: null,

@@ -123,6 +123,23 @@ const PASSING_CODES: readonly BrokerError['code'][] = [
   'standbyBehind',
 ];
 
+/** @param isRevocation the change takes a right away, which this broker group may still honour */
+export type OnLackingGroup = (
+  brokerGroup: string,
+  error: BrokerError,
+  isRevocation: boolean,
+) => void;
+
+function revokes(request: BrokerRequest): boolean {
+  if (request.kind === 'accessPut')
+    return request.isReplaced || request.rules.some(({ isDenied }) => isDenied);
+  if (request.kind !== 'userChange')
+    return request.kind === 'userDelete' || request.kind === 'accessTake';
+  const { isEnabled, isSuper, keepOldMs, mayCreate, secret } = request;
+  const endsSecret = secret === undefined ? keepOldMs === 0 : (keepOldMs ?? 0) === 0;
+  return !mayCreate && (isEnabled === false || isSuper === false || endsSecret);
+}
+
 /**
  * A broker group confirms a change of the catalogue only after the catalogue has committed it, and the other groups copy
  * it by themselves. So one confirmation makes it a success.
@@ -132,7 +149,7 @@ const PASSING_CODES: readonly BrokerError['code'][] = [
  */
 export function lackingAllowedFor(
   request: BrokerRequest,
-  onLacking: OnSilentGroup,
+  onLacking: OnLackingGroup,
 ): OnSilentGroup | undefined {
   // A deletion also removes what only each broker group has: messages, or offsets.
   const isDeletion = request.kind === 'topicDelete' || request.kind === 'groupDelete';
@@ -141,6 +158,7 @@ export function lackingAllowedFor(
     // A new secret must be shown in any case, and the change of a user may have ended the caller's own rights.
     const isOfUser = 'user' in request;
     if (!isOfUser && !PASSING_CODES.includes(error.code)) throw failureOf(brokerGroup, error);
-    onLacking(brokerGroup, error);
+    const hasRefusedCaller = error.code === 'unauthenticated' || error.code === 'forbidden';
+    onLacking(brokerGroup, error, revokes(request) && !hasRefusedCaller);
   };
 }

@@ -22,7 +22,12 @@ import { attemptAt, attemptMsOf } from './attempt.ts';
 import type { BrokerCallClient } from './broker-call-client.ts';
 import { summaryOf } from './call-outcome.ts';
 import { Connections } from './connections.ts';
-import { askEvery, lackingAllowedFor, type OnSilentGroup } from './every-group.ts';
+import {
+  askEvery,
+  lackingAllowedFor,
+  type OnLackingGroup,
+  type OnSilentGroup,
+} from './every-group.ts';
 import { STATUS_TIMEOUT_MS } from './limits.ts';
 import {
   type KnownGroup,
@@ -62,7 +67,7 @@ export interface CallOptions {
 export class RoutingClient {
   readonly directory: NodeDirectory;
   /** If set, a change that the catalogue has committed succeeds without the broker groups for which this is called. */
-  onLackingGroup: OnSilentGroup | undefined;
+  onLackingGroup: OnLackingGroup | undefined;
   protected readonly clientOptions: MqClientOptions;
   readonly #connections: Connections<BrokerCallClient>;
 

@@ -20,6 +20,13 @@ export const ACCESS_KEY_FILE = '/etc/mq-raft/access.key';
 /** The word in `admin-from` that stands for the machines of the cluster's brokers. */
 export const BROKERS = 'brokers';
 
+/** Explains the modes in a refusal or a note. */
+export const ACCESS_CHOICES =
+  'enforce: every caller needs credentials. ' +
+  'local-admin: anybody may send and consume, but administration from other machines needs a user. ' +
+  'Both need access-key-file. ' +
+  'off: only for a network that you trust, because nothing stops a program that poses as a broker.';
+
 export function isAdminSource(text: string): boolean {
   return text === BROKERS || parseAddressRange(text) !== null;
 }
@@ -50,7 +57,8 @@ export const accessSettings = {
     value: ACCESS_MODES.join('|'),
     schema: z.enum(ACCESS_MODES, { error: `must be one of ${ACCESS_MODES.join(', ')}` }),
     standard: 'off',
-    standardText: 'off; a new broker that listens beyond loopback has no default',
+    standardText:
+      'off on loopback. A broker that listens beyond it needs one, unless its broker group requires one',
     help: 'whether callers are authenticated and limited to their permissions',
     more: 'off: no credentials are needed, so the network must be trusted. observe: the same, and `mq-raft acl report` lists what enforce would refuse. enforce: every request needs an identity and a permission. local-admin: messaging is open, and administration from other machines needs a user. docs/access.md describes how to switch without an outage.',
     example: 'enforce',

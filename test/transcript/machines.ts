@@ -45,9 +45,7 @@ export class Machines {
     const [, ...words] = line.replaceAll('\\\n', ' ').trim().split(/\s+/);
     const directoryAt = words.indexOf('--dir') + 1;
     const args = words.map((word, i) => (i === directoryAt ? this.#directoryOf(node) : word));
-    // Four machines share one network here, so nobody may listen on all of it.
-    const own = args.map((word) => (word.startsWith('0.0.0.0:') ? Machines.raftOf(node) : word));
-    return this.#startBroker(node, own);
+    return this.#startBroker(node, args);
   }
 
   isRunning(node: string): boolean {

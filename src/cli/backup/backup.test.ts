@@ -184,6 +184,7 @@ test('restore makes a directory for each member and prints the lines that start 
   match(lines[0]!, /--grpc 0\.0\.0\.0:8081 --http 0\.0\.0\.0:9910$/);
   match(terminal.stderr.text, /only from: brokers/);
   match(terminal.stderr.text, /Add --namesrv/);
+  match(terminal.stderr.text, /Add the --access-mode of the old nodes/);
   equal(await terminal.run(...args), 4);
   match(terminal.stderr.text, /\/new\/m1 is not empty/);
 });

@@ -3,6 +3,7 @@
 import { dirname } from 'node:path';
 import type { Command } from 'commander';
 import { clusterNameOf, hasSuffix } from '../../base/cluster-name.ts';
+import { ACCESS_CHOICES } from '../../config/access-settings.ts';
 import { archiveSource, type SourceOptions } from '../../store/archive/read/restore-source.ts';
 import { BackupSecurity } from '../../store/offline/backup/backup-security.ts';
 import type { Manifest } from '../../store/offline/backup/manifest.ts';
@@ -67,6 +68,8 @@ const DRILL_NOTE = 'For a drill, use separate name servers: the live ones refuse
 
 const SECURED_NOTE = `The backup is of a secured cluster. Commands to the new one, including those below, need
 its --credentials, and with TLS its --ca. If the old nodes were stricter than these lines, add their settings.`;
+
+const MODE_NOTE = `Add the --access-mode of the old nodes to each line, because the backup does not show it. A broker that listens beyond loopback does not start without one. ${ACCESS_CHOICES}`;
 
 const HELP = `
 Creates a cluster with a new id, new stores and new node ids. Its log is
@@ -230,6 +233,7 @@ function printStartNeeds(
     print(`${neededFiles(protection, plan.made).join('\n')}\n`);
     note(SECURED_NOTE);
   }
+  if (protection?.hasKey !== true) note(MODE_NOTE);
   if (protection?.accessMode !== 'enforce') note(adminSourcesNote(adminFrom));
 }
 

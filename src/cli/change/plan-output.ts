@@ -17,10 +17,9 @@ import {
   widthOf,
   wrap,
 } from '../output/text.ts';
-import { anyHostFor } from '../production/broker-config.ts';
 import type { WrittenMachine } from '../production/production-directory.ts';
 import { neededFiles, protectionOfNode, securityFlags } from '../production/security-flags.ts';
-import { ADD_NAME_SERVERS, servingFlags } from '../production/serving-flags.ts';
+import { ADD_NAME_SERVERS, listenHostFor, servingFlags } from '../production/serving-flags.ts';
 import { catchupJson } from './catchup-output.ts';
 
 const STEP_COLUMNS: readonly Column[] = [
@@ -245,13 +244,13 @@ export function ticketText(
     `  mq-raft-broker --node-id ${nodeId} --cluster-id ${clusterId} --group-id ${groupId} \\`,
     `    --join ${shellWord(joinAddresses.join())} \\`,
     `    --token ${token} \\`,
-    `    --raft ${shellWord(`${anyHostFor(raftAddress)}:${port}`)} --advertise-raft ${shellWord(raftAddress)} \\`,
+    `    --raft ${shellWord(`${listenHostFor(raftAddress)}:${port}`)} --advertise-raft ${shellWord(raftAddress)} \\`,
     ...(isLocated(ticket) ? [`    ${locationFlags(ticket)} \\`] : []),
     `    ${serving.listen} \\`,
     ...(serving.advertise === null ? [] : [`    ${serving.advertise} \\`]),
     ...(serving.nameServers === null ? [] : [`    ${serving.nameServers} \\`]),
     ...(ticket.adminFrom === undefined ? [] : [`    --admin-from ${ticket.adminFrom} \\`]),
-    // A group without a cluster key can have no other mode, and a new broker must be given one.
+    // The mode that was chosen for the group: without a cluster key it can have no other.
     ...(protection?.hasKey === true ? [] : ['    --access-mode off \\']),
     ...securityFlags(protection, nodeId).map((flags) => `    ${flags} \\`),
     `    --dir /var/lib/mq-raft/${nodeId}`,

@@ -208,9 +208,22 @@ test('repair --status ends with 8 while a node repairs', async () => {
   equal(await group.run('repair', 'n1', '--status'), 0);
 });
 
-const INIT = ['init', '--voters', 'n1=a:10912,n2=b:10912,n3=c:10912', '--cluster-id', 'pay'];
+const UNCHOSEN = ['init', '--voters', 'n1=a:10912,n2=b:10912,n3=c:10912', '--cluster-id', 'pay'];
+const INIT = [...UNCHOSEN, '--access-mode', 'off'];
 
-test('init chooses an access mode, and says who may administer', async () => {
+test('init writes no access mode but the one that it is given', async () => {
+  const group = new MemoryGroup();
+  equal(await group.run(...UNCHOSEN), 2);
+  match(group.terminal.stderr.text, /--access-mode[\s\S]*poses\s+as\s+a\s+broker/);
+  equal(await group.run(...INIT, '--production'), 2);
+  equal(group.terminal.files.size, 0);
+  equal(await group.run(...UNCHOSEN, '--access-mode', 'local-admin', '--out', '/etc/mq'), 0);
+  const text = group.terminal.files.get('/etc/mq/n1.yaml') ?? '';
+  match(text, /^access-mode: "local-admin"\naccess-key-file: \S+access\.key$/m);
+  match(group.terminal.stderr.text, /same cluster key.*name server/);
+});
+
+test('init says who may administer', async () => {
   for (const [flags, setting, note] of [
     [[], /^# admin-from/m, /only from: brokers/],
     [['--admin-from', 'Brokers'], /^admin-from: \["brokers"\]/m, /only from: brokers/],

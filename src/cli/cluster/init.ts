@@ -3,9 +3,11 @@
  * directory and identity at its first start.
  */
 
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
+import { ACCESS_CHOICES, ACCESS_KEY_FILE } from '../../config/access-settings.ts';
 import { hostOf } from '../../config/broker-settings.ts';
 import { BROKERS_PER_MACHINE_MAX } from '../../protocol/broker-ports.ts';
+import { ACCESS_MODES } from '../../protocol/requests/access.ts';
 import { parseGroupId } from '../invocation/broker-group-name.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -36,6 +38,7 @@ interface InitOptions {
   readonly regions?: string;
   readonly zones?: string;
   readonly namesrv?: string;
+  readonly accessMode?: (typeof ACCESS_MODES)[number];
   readonly adminFrom?: string;
   readonly dataDir: string;
   readonly out?: string;
@@ -54,12 +57,13 @@ mq-raft member add.
 
 --production writes a folder for each broker instead, with certificates, the
 cluster key and systemd units. Access is enforced and TLS is required.
+Without it, choose --access-mode. off is only for a network that you trust.
 
 Examples:
   mq-raft init --production --cluster-id payments --namesrv mq1:9876,mq2:9876 \\
     --voters n1=mq1:10912,n2=mq2:10912,n3=mq3:10912 --groups 4
   mq-raft init --voters n1=10.0.0.1:10912,n2=10.0.0.2:10912,n3=10.0.0.3:10912 \\
-    --cluster-id payments --namesrv 10.0.0.1:9876,10.0.0.2:9876`,
+    --cluster-id payments --access-mode local-admin --namesrv 10.0.0.1:9876`,
   build: (command, run) =>
     void command
       .requiredOption('--voters <list>', 'the founders: n1=host:port,n2=host:port,...')
@@ -73,6 +77,7 @@ Examples:
       .option('--regions <list>', 'the region of each founder: n1=east,n2=east,...')
       .option('--zones <list>', 'the zone of each founder: n1=east-1,n2=east-2,...')
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
+      .addOption(new Option('--access-mode <mode>', 'who needs credentials').choices(ACCESS_MODES))
       .option(...ADMIN_FROM_OPTION)
       .option('--production', 'a secure cluster: folders, and a line that installs each machine')
       .option(
@@ -94,7 +99,7 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   nodeIdOf(options.clusterId);
   const namesrv = options.namesrv === undefined ? [] : parseAddresses('--namesrv', options.namesrv);
   const adminFrom = adminSourcesOf(options.adminFrom);
-  const { clusterId, dataDir, out } = options;
+  const { accessMode, clusterId, dataDir, out } = options;
   const regions = sitesOf('--regions', options.regions, voters);
   const zones = sitesOf('--zones', options.zones, voters);
   const located = voters.map((voter) => ({
@@ -115,17 +120,13 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   );
   const isDryRun = options.dryRun === true;
   if (options.production === true) {
-    if (adminFrom.length > 0) {
-      throw usageError('--admin-from has no effect with --production', 'leave it out');
-    }
-    const mayOverwrite = options.overwrite === true;
-    return bootstrapped(invocation, {
-      directory: out ?? clusterId,
-      brokers,
-      isDryRun,
-      mayOverwrite,
-    });
+    if (adminFrom.length > 0 || (accessMode ?? 'enforce') !== 'enforce')
+      throw usageError('--production enforces access', 'leave out --access-mode and --admin-from');
+    const [directory, mayOverwrite] = [out ?? clusterId, options.overwrite === true];
+    return bootstrapped(invocation, { directory, brokers, isDryRun, mayOverwrite });
   }
+  if (accessMode === undefined)
+    throw usageError('init needs --access-mode, or --production', ACCESS_CHOICES);
   const pathOf = (nodeId: string): string => `${out ?? '.'}/${nodeId}.yaml`;
   const planned = brokers.map(({ nodeId }) => ({ nodeId, path: pathOf(nodeId) }));
   const taken = planned.filter(({ path }) => files.read(path) !== null).map(({ path }) => path);
@@ -138,17 +139,20 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
     });
   }
   for (const broker of isDryRun ? [] : brokers) {
-    const text = brokerConfigText(broker, `${broker.nodeId}.yaml`, accessText(adminFrom));
+    const text = brokerConfigText(
+      broker,
+      `${broker.nodeId}.yaml`,
+      accessText(accessMode, adminFrom),
+    );
     files.write(pathOf(broker.nodeId), text, FILE_MODE);
   }
   if (output === 'json') print(jsonLine({ kind: 'init', isDryRun, files: planned }));
   else print(planned.map(({ path }) => `${isDryRun ? 'would write ' : ''}${path}\n`).join(''));
   if (isDryRun) return CLI_EXIT.ok;
   note(`\nCopy each file to its machine, then on each:\n  mq-raft-broker --config FILE`);
-  note(
-    'The files have access-mode off, which needs a trusted network. --production enforces access control.',
-  );
-  note(adminSourcesNote(adminFrom));
+  if (accessMode !== 'off')
+    note(`Put the same cluster key on every broker and name server (docs/access.md).`);
+  if (accessMode !== 'enforce') note(adminSourcesNote(adminFrom));
   note(`When all run:  mq-raft status --endpoints ${voters[0]?.raftAddress}`);
   return CLI_EXIT.ok;
 }
@@ -222,10 +226,11 @@ function sitesOf(
   throw usageError(`${flag} must name each founder once`, `name ${nodeIds.join(', ')}`);
 }
 
-function accessText(adminFrom: readonly string[]): string {
+function accessText(mode: string, adminFrom: readonly string[]): string {
   return `# off is for a trusted network: anybody may send and consume, and nothing stops a program that poses as a broker.
 # Elsewhere use enforce or local-admin, with access-key-file (docs/access.md).
-access-mode: "off"
+access-mode: "${mode}"
+${mode === 'off' ? '# ' : ''}access-key-file: ${ACCESS_KEY_FILE}
 # Machines that may administer without credentials. Add your operators' networks, such as 10.9.0.0/24.
 ${adminFrom.length === 0 ? '# admin-from: [brokers]' : `admin-from: ["${adminFrom.join('", "')}"]`}`;
 }

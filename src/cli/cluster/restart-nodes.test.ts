@@ -11,6 +11,7 @@ import {
 } from '../../../test/cli/memory-group.ts';
 import { NodeId } from '../../base/units.ts';
 import type { AdminRequest, AdminResponse } from '../../protocol/admin/admin.ts';
+import type { NodeHealth } from '../../protocol/admin/admin-report.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 
 const IDS = ['n1', 'n2', 'n3'].map(NodeId);
@@ -25,6 +26,7 @@ class Restartable {
   /** Looks at a drained node until its clients have left. */
   looksUntilLeft = 2;
   isWhole = true;
+  health: Partial<NodeHealth> = {};
   readonly down = new Set<NodeId>();
   readonly #boots = new Map<NodeId, { count: number; atMs: number }>();
   #looks = 0;
@@ -62,7 +64,10 @@ class Restartable {
         const id = NodeId(`n${/^10\.0\.0\.(\d)/.exec(address)?.[1]}`);
         const boot = this.#boots.get(id);
         const uptimeMs = this.group.terminal.clock.wallMs() - (boot?.atMs ?? 0);
-        return { kind: 'health', health: aHealth(id, { bootCount: boot?.count ?? 0, uptimeMs }) };
+        return {
+          kind: 'health',
+          health: aHealth(id, { ...this.health, bootCount: boot?.count ?? 0, uptimeMs }),
+        };
       }
       case 'rollingRestart': {
         const checks = [aCheck({ id: 'quorumDuring', verdict: this.isWhole ? 'ok' : 'failed' })];
@@ -112,6 +117,23 @@ test('with a command, each node is drained, restarted and undrained, the leader 
   deepEqual(nodes.operations, [...round('n2'), ...round('n3'), ...round('n1')]);
   match(terminal.stdout.text, /done: n2, n3, n1 restarted/);
   match(nodes.text, /drained: no client needs it\nn2: restart n2 at/);
+});
+
+test('before it stops an open node of 0.6.0, it names the setting that the upgrade needs', async () => {
+  for (const [health, isNamed] of [
+    [{ featureLevelMax: 6, exposure: 'open' }, true],
+    [{ featureLevelMax: 7, exposure: 'open' }, false],
+    [{ featureLevelMax: 6 }, false],
+  ] as const) {
+    const nodes = new Restartable();
+    nodes.health = health;
+    nodes.group.terminal.onCommand = ([, node = '']) => {
+      nodes.restart(NodeId(node));
+      return null;
+    };
+    equal(await nodes.group.run('rolling-restart', ...COMMAND), 0);
+    equal(/^n2: .*access-mode[\s\S]*n2: restart/.test(nodes.text), isNamed, nodes.text);
+  }
 });
 
 const START_MINUTES = 25;

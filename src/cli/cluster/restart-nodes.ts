@@ -13,6 +13,7 @@ import { memberStatus } from '../../client/cluster-status.ts';
 import { TaskWatch } from '../../client/task-watch.ts';
 import { delay } from '../../io/pause.ts';
 import type { MemberReport, MembersReport, NodeHealth } from '../../protocol/admin/admin-report.ts';
+import { inForce } from '../../protocol/requests/security.ts';
 import { POLL_INTERVAL_MS } from '../change/change.ts';
 import { CliError } from '../invocation/cli-error.ts';
 import { type NodeCommand, quoted, shellWord } from '../invocation/command-words.ts';
@@ -149,6 +150,8 @@ export class RollingRestart {
     const { clock } = this.#invocation.environment;
     const name = nameOf(machine, nodes);
     const before = await inEach(nodes, ({ group, member }) => group.health(member));
+    if (before.some(mayLackAccessMode))
+      this.#progress.say(`${name}: 0.7.0 starts only if access-mode is set; the default was off`);
     const voters = nodes.filter(({ member }) => !member.isStandby);
     const [drained, another] = await this.#change('drain', voters);
     if (drained !== undefined)
@@ -385,6 +388,12 @@ export class RollingRestart {
   get #since(): string {
     return new Date(this.#scope.sinceMs).toISOString();
   }
+}
+
+/** 0.6.0 does not report whether its mode was chosen. */
+function mayLackAccessMode(health: NodeHealth | null): boolean {
+  if (health?.exposure === undefined || health.featureLevelMax > 6) return false;
+  return health.security === undefined || inForce(health.security).accessMode === 'off';
 }
 
 function nameOf(machine: string, nodes: readonly GroupNode[]): string {

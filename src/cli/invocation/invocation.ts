@@ -9,7 +9,7 @@ import {
   parseTime,
 } from '../../base/quantities.ts';
 import type { AdminClient } from '../../client/admin-client.ts';
-import type { OnSilentGroup } from '../../client/every-group.ts';
+import type { OnLackingGroup, OnSilentGroup } from '../../client/every-group.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import type { CallOptions } from '../../client/routing-client.ts';
 import { type Paint, paintFor, wrap } from '../output/text.ts';
@@ -82,8 +82,8 @@ export interface Invocation {
   sawOneGroup(): boolean;
   /** Options for a request that needs every broker group. With node addresses it reaches one, which is then reported. */
   readonly everywhere: CallOptions;
-  /** Warns that a broker group has not confirmed a change which the catalogue has committed. */
-  readonly noteLacking: OnSilentGroup;
+  /** Warns that a broker group has not confirmed a change which the catalogue has committed. A revocation then fails. */
+  readonly noteLacking: OnLackingGroup;
   /** What a command of several steps has changed so far. A later error lists it, and promises no unchanged cluster. */
   readonly changesMade: string[];
   /** What the command is doing, for error messages. */
@@ -212,8 +212,11 @@ function gapsOf(
     silentGroups.set(brokerGroup, { exit, why: error.message, isJoining: hasNoUsersYet(error) });
   };
   const lacking = new Set<string>();
-  const noteLacking: OnSilentGroup = (brokerGroup, { message }) => {
-    if (!lacking.has(brokerGroup))
+  const noteLacking: OnLackingGroup = (brokerGroup, { message }, isRevocation) => {
+    if (isRevocation) {
+      const why = `it may honour the revoked right until it has copied the catalogue, at most for catalogue-silence-seconds: ${message}`;
+      silentGroups.set(brokerGroup, { exit: CLI_EXIT.pending, why });
+    } else if (!lacking.has(brokerGroup))
       note(
         `warning: broker group ${brokerGroup} has not confirmed the change, and may lack it until it has copied the catalogue: ${message}`,
       );

@@ -261,6 +261,13 @@ test('without the directory, add prints a line as strict as the leader runs', as
   match(text, /n4\.pem, from: mq-raft cert issue n4 --host 10\.0\.0\.4\n/);
 });
 
+test('the line for a new node on loopback opens no port to other machines', async () => {
+  const ticket = { ...aTicket, raftAddress: '127.0.0.1:10942' };
+  const group = new MemoryGroup({ changes: [aChanged({ ticket })] });
+  equal(await group.run(...ADD), 0);
+  match(group.terminal.stdout.text, /--raft 127\.0\.0\.1:10942 /);
+});
+
 test('a restored node is as strict as its backup requires, and enforces if it has users', () => {
   const flagsOf = (backup: Parameters<typeof protectionOfBackup>[0]) =>
     securityFlags(protectionOfBackup(backup), 'm1').join(' ');

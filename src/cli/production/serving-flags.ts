@@ -31,9 +31,7 @@ export function servingFlags(
   place: number | null,
 ): ServingFlags {
   const isTrial = isLoopback(raftAddress);
-  const address = isTrial
-    ? (/^(127[.\d]+|\[::1\])/.exec(raftAddress)?.[0] ?? '127.0.0.1')
-    : anyHostFor(raftAddress);
+  const address = listenHostFor(raftAddress);
   const [host, raftPort] = [hostOf(raftAddress), Number(portOf(raftAddress))];
   const slot = slotOf(raftAddress);
   const ports = portsOfSlot(slot);
@@ -53,6 +51,12 @@ export function servingFlags(
       : `--advertise-grpc ${at(host, grpc)} --advertise-http ${at(host, http)}`,
     nameServers: reachable.length === 0 ? null : `--namesrv ${shellWord(reachable.join(','))}`,
   };
+}
+
+/** A node with a loopback address opens no port to other machines. */
+export function listenHostFor(raftAddress: string): string {
+  if (!isLoopback(raftAddress)) return anyHostFor(raftAddress);
+  return /^(127[.\d]+|\[::1\])/.exec(raftAddress)?.[0] ?? '127.0.0.1';
 }
 
 /** A shell would take the brackets of an IPv6 address for a pattern. */

@@ -69,7 +69,9 @@ async function revokeOne(
   if (isDryRun) return printDryRun(invocation, `revoke the certificate ${label}`);
   // Each broker group has copied it when it answers.
   const confirm = (name: string) => client().askGroup(name, request, { signal });
-  await partsOf(await client().directory.names(), confirm, invocation.noteLacking);
+  await partsOf(await client().directory.names(), confirm, (name, error) =>
+    invocation.noteLacking(name, error, true),
+  );
   const told = { kind: 'certificateRevoked', ...certificate, silent };
   print(output === 'json' ? jsonLine(told) : `revoked the certificate ${label}\n`);
   if (silent.length > 0)

@@ -31,8 +31,9 @@ for (const code of ['timeout', 'unauthenticated'] as const) {
       ['add', 'shop'],
     ] as const) {
       const { exit, out, err } = await run(`user ${verb} ${user} -o json`);
-      equal(exit, 0, err);
-      match(err, /^warning: broker group b1 has not confirmed the change/);
+      const isOldValid = verb === 'rotate' && code === 'timeout';
+      equal(exit, isOldValid ? 7 : 0, err);
+      match(err, isOldValid ? /b1: it may honour/ : /^warning: broker group b1 has not confirmed/);
       const proof = signatureOfSecret({ user, secret: JSON.parse(out).secret });
       equal(brokers[0]!.access.principalOf(proof, 'a:1').kind, 'user');
     }
@@ -55,6 +56,26 @@ test('a change of the catalogue succeeds without one broker group, but not witho
   fail(0, 'timeout');
   const { exit, out } = await run('user rotate admin');
   deepEqual([exit, out], [6, '']);
+});
+
+test('a revocation is no success while a broker group may lack it', async (t) => {
+  const { fail, run } = await openScene(t, 2);
+  await run('user add shop');
+  fail(1, 'timeout');
+  for (const [words, isRevocation] of [
+    ['acl allow --user shop --topic orders --action pub', false],
+    ['user rotate shop --keep-old 1h', false],
+    ['user set shop --revoke-old', true],
+    ['acl deny --user shop --topic ledger --action pub', true],
+    ['acl delete --user shop --topic orders', true],
+    ['user set shop --disable', true],
+    ['user set shop --enable', false],
+    ['user delete shop', true],
+  ] as const) {
+    const { exit, err } = await run(words);
+    equal(exit, isRevocation ? 7 : 0, `${words}: ${err}`);
+    equal(/b1: it may honour/.test(err), isRevocation);
+  }
 });
 
 test('a refusal is not hidden by a silent broker group', async (t) => {

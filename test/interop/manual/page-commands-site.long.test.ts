@@ -10,7 +10,7 @@ import { Site } from '../helpers/site.ts';
 
 const pageTest = pageTests(import.meta.url);
 const missing = whyNoContainers();
-const INIT_ONE = 'mq-raft init --cluster-id c --voters n1=10.0.0.1:10912';
+const INIT_ONE = 'mq-raft init --access-mode off --cluster-id c --voters n1=10.0.0.1:10912';
 const BROKER = 'mq-raft-broker --config n1.yaml';
 
 async function aSite(owner: Owner) {
@@ -58,7 +58,7 @@ pageTest('docs/operations/restart.md', missing, async (owner, runNext) => {
 
 pageTest('docs/operations/backup.md', missing, async (owner, runNext) => {
   const { site, shell, useFirstNode } = await aSite(owner);
-  await shell('mq-raft init --cluster-id c --voters n1=10.0.0.4:10912');
+  await shell('mq-raft init --access-mode off --cluster-id c --voters n1=10.0.0.4:10912');
   await site.serve(4, BROKER);
   site.variables['MQ_RAFT_ENDPOINTS'] = '10.0.0.4:10912';
   await site.until(4, 'mq-raft topic create orders');
@@ -69,7 +69,7 @@ pageTest('docs/operations/backup.md', missing, async (owner, runNext) => {
   });
   const starts = output.match(/mq-raft-broker .*--admin-from brokers/g) ?? [];
   equal(starts.length, 3, output);
-  await Promise.all(starts.map((line, at) => site.serve(at + 1, line)));
+  await Promise.all(starts.map((line, at) => site.serve(at + 1, `${line} --access-mode off`)));
   await useFirstNode();
   match(await shell('mq-raft consume orders --group g --max 1'), /hello/);
 });

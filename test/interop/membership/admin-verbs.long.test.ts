@@ -129,7 +129,9 @@ const COMMANDS: Readonly<Record<string, readonly (readonly [string, ...number[]]
   'cluster status': [['', 0]],
   'cluster resume': [['', 0]],
   'cluster verify': [['', 0]],
-  'cluster init': [['--voters a=h:1,b=h:2,c=h:3 --cluster-id new --overwrite', 0]],
+  'cluster init': [
+    ['--voters a=h:1,b=h:2,c=h:3 --cluster-id new --access-mode off --overwrite', 0],
+  ],
   'member list': [
     ['', 0],
     ['--stale', 0],

@@ -17,7 +17,7 @@ async function twoGroups(owner: Owner, initFlags = '') {
     MQ_RAFT_NAMESRV: NAMESRV,
     MQ_RAFT_BROKER_SEGMENT_SIZE_BYTES: '8388608',
   });
-  const init = `mq-raft init ${initFlags} --cluster-id c --namesrv ${NAMESRV} --voters`;
+  const init = `mq-raft init --access-mode off ${initFlags} --cluster-id c --namesrv ${NAMESRV} --voters`;
   await site.run(1, `${init} n1=10.0.0.1:10912,n2=mq2.example.com:10912,n3=10.0.0.3:10912`);
   await site.run(1, `${init} n4=mq4.example.com:10912 --group-id broker-b`);
   // Machine 3 connects from an address that it does not advertise.
@@ -40,7 +40,7 @@ async function brokersAdminister(site: Site): Promise<void> {
   await site.run(OTHER_GROUP, 'mq-raft group set billing --attempts 9 --endpoints 10.0.0.2:10912');
 }
 
-test('by default, an outsider can only use messages and read status', { skip }, () =>
+test('with access-mode off, an outsider can only use messages and read status', { skip }, () =>
   owning(async (owner) => {
     const { site, log } = await twoGroups(owner);
     match(log, /poses as a broker/);

@@ -1,8 +1,10 @@
-/** A new broker opens no port to other machines by default (ADR-12). One that has run before keeps starting. */
+/** A broker opens no port to other machines by default (ADR-12). */
 import { FatalError } from '../../../base/errors.ts';
+import { ACCESS_CHOICES } from '../../../config/access-settings.ts';
 import { isLocalAddress } from '../../../config/common-settings.ts';
 import type { Disk } from '../../../io/disk.ts';
 import type { AskedOptions } from '../broker-options.ts';
+import { notedRequirement } from './requirement-note.ts';
 
 export type Ports = Pick<AskedOptions, 'grpc' | 'raft' | 'remoting' | 'http'>;
 
@@ -14,19 +16,16 @@ export function openAddresses({ grpc, raft, remoting, http }: Ports): readonly s
 
 /** Call it before anything is written and before a join token is used. @throws FatalError badConfiguration */
 export async function requireAccessChoice(
-  disk: Pick<Disk, 'sizeOf'>,
+  disk: Disk,
   options: Ports & Pick<AskedOptions, 'access' | 'directory'>,
 ): Promise<void> {
   const open = openAddresses(options);
   if (options.access.isModeChosen || open.length === 0) return;
-  if ((await disk.sizeOf(`${options.directory}/superblock`)) !== null) return;
+  const required = await notedRequirement(disk, options.directory);
+  if (required !== null && required.accessMode !== 'off') return;
   throw new FatalError(
     'badConfiguration',
-    `Cannot start a new broker on ${open.join(', ')} until access-mode is chosen. ` +
-      'enforce: every caller needs credentials. ' +
-      'local-admin: anybody may send and consume, but administration from other machines needs a user. ' +
-      'Both need access-key-file. ' +
-      'off: only for a network that you trust, because nothing stops a program that poses as a broker. ' +
-      'See docs/access.md',
+    `Cannot start on ${open.join(', ')} until access-mode is chosen. ${ACCESS_CHOICES} ` +
+      'Before 0.7.0 the default was off: to upgrade, set that on every broker. See docs/access.md',
   );
 }
