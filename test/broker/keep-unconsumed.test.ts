@@ -198,8 +198,8 @@ test('a retry of a pull consumer holds the log, until the reset that the refusal
   equal(keptCount(RETRIES), 0);
 });
 
-test('at level 6 the setting of a leader is the choice for new topics, also under a leader without it', async (t) => {
-  const first = await openScene(t, { featureLevel: 6, keepsUnconsumed: true });
+test('at level 6 the setting of the cluster is the choice for new topics, also under a leader without it', async (t) => {
+  const first = await openScene(t, { featureLevel: 6, keepsUnconsumed: true, isFounder: true });
   await first.send({ topic: 'automatic' });
   await first.set({ topic: 'chosen', keepsUnconsumed: false });
   await first.set({ topic: 'chosen', queueCount: 9 });
@@ -207,13 +207,14 @@ test('at level 6 the setting of a leader is the choice for new topics, also unde
   await first.pass(0);
   const second = await openScene(t, { featureLevel: 6, log: first.replica.applied });
   await second.serve({ kind: 'topicPut', topic: 'later', queueCount: 1 }, 'topicPut');
-  const third = await openScene(t, {
-    featureLevel: 6,
-    log: second.replica.applied,
-    keepsUnconsumed: false,
+  await second.replica.commit({
+    kind: 'settingPut',
+    topic: '',
+    key: 'keep-unconsumed',
+    value: 'false',
   });
-  await third.set({ topic: 'last' });
-  const { topics } = await third.serve({ kind: 'topicList' }, 'topicList');
+  await second.set({ topic: 'last' });
+  const { topics } = await second.serve({ kind: 'topicList' }, 'topicList');
   deepEqual(
     topics.flatMap((each) => (each.keepsUnconsumed ? each.topic : [])),
     ['automatic', 'later'],

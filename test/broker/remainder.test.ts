@@ -9,6 +9,8 @@ import {
   describeGroup,
   describeQueues,
 } from '../../src/broker/group/core/metadata/group-description.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
+import { recordsOf } from '../../src/store/state/features/records.ts';
 import { rederive } from '../../src/store/state/rederive.ts';
 import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { booksOf, nonZero } from './books-scene.ts';
@@ -313,4 +315,62 @@ test('a carried message is found by its id, its key and its time', async (t) => 
   deepEqual(await find({ id: 'order-7' }), ['new', 'old']);
   deepEqual(await find({ id: 'old' }), ['old']);
   deepEqual(await find({ fromMs: 1 }), ['new', 'other', 'old']);
+});
+
+test('a carried message is found by each of many keys, and by no other', async (t) => {
+  const { age, receive, send, serve } = await open(t);
+  await receive();
+  await send({ messageId: 'old', keys: Array.from({ length: 40 }, (_, at) => `key-${at}`) });
+  ok(await age());
+  const counts: number[] = [];
+  for (const key of ['key-0', 'key-20', 'key-39', 'key-40']) {
+    const query = { topic: TOPIC, key, countMax: 9, fromMs: 0, toMs: Number.MAX_SAFE_INTEGER };
+    counts.push((await serve({ kind: 'findByKey', ...query }, 'found')).records.length);
+  }
+  deepEqual(counts.map(Boolean), [true, true, true, false]);
+});
+
+test('the retry of a send is recognised after its first copy was carried', async (t) => {
+  const { age, consumeAll, receive, send } = await open(t);
+  await receive();
+  const [first] = await send({ messageId: 'a' });
+  ok(await age());
+  const [second] = await send({ messageId: 'a' });
+  deepEqual([second?.physicalOffset, await consumeAll()], [first?.physicalOffset, ['a']]);
+});
+
+test('a filter that is widened just before the thinning keeps what it now accepts', async (t) => {
+  const { age, consumeAll, receive, replica, send } = await open(t);
+  await receive({ filter: { tags: ['paid'] } });
+  await send({ messageId: 'a', tag: 'paid' }, { messageId: 'b', tag: 'refunded' });
+  const propose = replica.propose.bind(replica);
+  const widening = { kind: 'filtersPut', group: GROUP, topic: TOPIC, filters: [] } as const;
+  t.mock.method(replica, 'propose', (...proposal: Parameters<typeof propose>) => {
+    const [first] = recordsOf(proposal[0].records);
+    if (first?.kind === 'command' && first.command.kind === 'queueThin')
+      void propose({ records: encodeCommandRecord(widening), messageRecordAt: [] });
+    return propose(...proposal);
+  });
+  await age();
+  deepEqual(await consumeAll(), [...'ab']);
+});
+
+test('POP consumers get the retry and the dead letter of a pull consumer, whose originals have expired', async (t) => {
+  const scene = await open(t);
+  const member = new PullingMember(scene);
+  await scene.sendEach('dead', 'retried');
+  const [dead, retried] = await member.take(TOPIC);
+  await member.failUntilDead(dead!);
+  await scene.age(AGE_MS - HOUR_MS);
+  await member.fail(retried!, { delayLevel: 18 });
+  await scene.pass(1.5 * HOUR_MS);
+  equal(scene.state.messageCount(TOPIC, 0), 0);
+  await scene.pass(HOUR_MS);
+  await scene.receive({ group: 'other' });
+  const consumed = await scene.consumeAll();
+  await scene.pass(0);
+  deepEqual([...consumed, ...(await scene.consumeAll())], ['retried']);
+  deepEqual(await member.replay(0), ['replayed']);
+  deepEqual(await scene.consumeAll(), ['dead']);
+  deepEqual(await scene.consumeAll({ group: 'other' }), []);
 });

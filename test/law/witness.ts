@@ -236,7 +236,7 @@ export class Witness {
     if (command.kind !== 'messagesCarry') return;
     for (const { copy, physicalOffset, send } of all) {
       if (!command.messages.some((each) => each.physicalOffset === physicalOffset)) continue;
-      copy.carriedMs ??= this.#ledger.nowMs();
+      copy.isCarried = true;
       this.#ledger.tell(send, `[its ${copy.role} in ${copy.brokerGroup} is carried]`);
     }
   }

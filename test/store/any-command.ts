@@ -222,7 +222,9 @@ export const aCommand: fc.Arbitrary<Command> = fc.oneof(
       topic: fc.constant('absent'),
       queueId: aU32,
       beforeOffset: aTimeMs.map(PhysicalOffset),
-      sifted: fc.array(fc.record({ group: aName, from: anOffset }, PLAIN), { maxLength: 2 }),
+      sifted: fc.array(fc.record({ group: aName, from: anOffset, filters: aName }, PLAIN), {
+        maxLength: 2,
+      }),
       cause: fc.constantFrom('age' as const, 'size' as const),
       atMs: aTimeMs,
     },

@@ -33,7 +33,6 @@ import { ENTRY_WORK_MAX } from './core/leader/stepwise-removal.ts';
 import { limitsInForce } from './core/limits-in-force.ts';
 import { Capacity, type CapacityRefusal } from './core/metadata/capacity.ts';
 import { GroupUses } from './core/metadata/group-uses.ts';
-import { KeepDefault } from './core/metadata/keep-default.ts';
 import { Metadata } from './core/metadata/metadata.ts';
 import { OrderElection } from './core/metadata/order-election.ts';
 import { Settings } from './core/metadata/settings.ts';
@@ -121,7 +120,6 @@ export function openContext(
   const uses = new GroupUses({ state, clock, time, proposer });
   const brokerGroups = options.brokerGroups ?? (() => NO_BROKER_GROUPS);
   const election = new OrderElection({ groupId: own.groupId, state, brokerGroups });
-  const creating = { settings, election, keepDefault: new KeepDefault(state, settings) };
   const locks = new MessageLocks();
   const metadata = new Metadata({
     state,
@@ -131,7 +129,8 @@ export function openContext(
     capacity,
     uses,
     locks,
-    ...creating,
+    settings,
+    election,
   });
   const fence = new QueueFence({ state, proposer, ...own });
   return {

@@ -274,6 +274,14 @@ export abstract class StateReader {
     );
   }
 
+  /** Like `findByKey`, for a message id. It also finds the messages that retention has carried forward. */
+  findById(topic: string, messageId: string, countMax: number): readonly PhysicalOffset[] {
+    const carried = this.tables.queues.carried.withId(this.topicNumber(topic), messageId);
+    const found = this.findByKey(topic, messageId, countMax);
+    const all = new Set([...found, ...carried.map(({ physicalOffset }) => physicalOffset)]);
+    return [...all].sort((a, b) => b - a).slice(0, countMax);
+  }
+
   /** A consumer group that never received from the queue is at its first offset. */
   progress(group: string, topic: string, queueId: number): QueueProgress {
     const topicNumber = this.topicNumber(topic);

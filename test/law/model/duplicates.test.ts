@@ -66,17 +66,6 @@ test('a classic retry is stored only after a missing answer, or the silence of t
     deepEqual(verdictOf(error, who), 'twice');
 });
 
-test('a retry is stored only if retention had carried the first copy before it came (seed 1504370732)', () => {
-  const verdictOf = (carriedMs: number) => {
-    const { copies, send, story } = storedIn('broker-a', 'broker-a');
-    Object.assign(send, { port: 'grpc' });
-    Object.assign(copies[0]!, { carriedMs });
-    return story.verdictOf(judgeDuplicates).join();
-  };
-  // The second try is stored at 2 s.
-  deepEqual([verdictOf(1_500), verdictOf(2_500)], ['', 'twice']);
-});
-
 test('tries at one broker group reach two only in a fixed topic', () => {
   const verdictOf = (isFixed: boolean, second: string) => {
     const { send, story } = storedIn('broker-a', second);

@@ -293,7 +293,6 @@ function excuseOf(
   const isRemoved = (each: Copy) =>
     [atMs, ...lostMs].some((ms) => removalOf(each, ms) !== undefined);
   if ([copy, first].some(isRemoved)) return 'firstCopyRemoved';
-  if ((copy.carriedMs ?? Infinity) <= atMs) return 'firstCopyCarried';
   if (ledger.leavingOf(send, copy, atMs) !== undefined) return 'retryElsewhere';
   if (isPassedAgain(ledger, send, copy) || isRelayLost(send, copy)) return 'passingUndone';
   // The time until the check counts from the arrival of the try, also if it commits much later.

@@ -62,11 +62,6 @@ export const EXCUSES = {
     row: RECOGNISED,
     detail: 'The sender has missed the first answer',
   },
-  firstCopyCarried: {
-    when: 'retention had carried the first copy forward before the retry',
-    row: RECOGNISED,
-    detail: 'The window ends with the log',
-  },
   firstCopyRemoved: {
     when: 'the first copy was removed before the retry',
     row: RECOGNISED,

@@ -80,8 +80,8 @@ export interface Copy extends Place {
   readonly isHeld: boolean;
   /** The broker group that held it and passed it on. Consumers see that one as its store host. */
   readonly passedBy?: string;
-  /** When retention first copied it forward. */
-  carriedMs?: number;
+  /** Retention has copied it forward. */
+  isCarried?: true;
   /** It is held to be passed to the owner of its queue, which by then may be its own broker group. */
   isOutbound?: true;
   /** A restored broker group still has it as an outbound hold, and passes it on in a new stream. */

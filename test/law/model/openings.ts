@@ -113,8 +113,7 @@ function isInGap({ sends }: Ledger, reset: Reset, send: Send, place: Place): boo
       (copy) =>
         (isReached || (isEarlier(copy) && isRewound(copy))) &&
         isLeft(copy) &&
-        (copy.carriedMs !== undefined ||
-          own.every(({ brokerGroup }) => brokerGroup !== copy.brokerGroup)),
+        (copy.isCarried || own.every(({ brokerGroup }) => brokerGroup !== copy.brokerGroup)),
     );
   });
 }

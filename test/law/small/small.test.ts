@@ -99,11 +99,7 @@ test('a remainder is carried, and a broker that forgets the copies is found', as
   for (const script of scripts.filter(({ seed }) => plotOf(seed).name === 'remainder')) {
     const sound = await runScript(script);
     expectLawful(sound);
-    if (
-      !sound.ledger.sends.some(({ copies }) =>
-        copies.some(({ carriedMs }) => carriedMs !== undefined),
-      )
-    )
+    if (!sound.ledger.sends.some(({ copies }) => copies.some(({ isCarried }) => isCarried)))
       continue;
     const { ledger } = await runScript(script, { plant: forgetsCopies() });
     if (ledger.violations.some(({ kind }) => kind === 'unaccounted')) return;

@@ -6,7 +6,7 @@ import type { Replica } from '../../../../replica/replica.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { MessageTraceRequest } from '../../../common/broker-api.ts';
 import { deadLetterTopicOf, liteHomeOf, retryTopicOf } from '../../../common/names.ts';
-import { readMessageAt } from '../../core/messages/message-reader.ts';
+import { readCarriedAt } from '../../core/messages/message-reader.ts';
 import { readKeyPage, TOPICS_PER_TURN } from '../../core/messages/warm-reads.ts';
 import { TRACE_LIMITS as LIMITS } from './limits.ts';
 
@@ -63,10 +63,13 @@ async function recordsWithId(
   const pages = await mapBounded(topics, TOPICS_PER_TURN, (topic) =>
     readKeyPage(state, { topic, key: messageId, countMax: LIMITS.copiesMax }),
   );
-  const places = pages.flat();
+  const carried = topics.flatMap((topic) =>
+    state.tables.queues.carried.withId(state.topicNumber(topic), messageId),
+  );
+  const places = [...new Set([...pages.flat(), ...carried.map((unit) => unit.physicalOffset)])];
   const records: StoredMessage[] = [];
   for (const place of places.sort((a, b) => a - b).slice(-LIMITS.copiesMax)) {
-    const record = await readMessageAt(log, place);
+    const record = await readCarriedAt({ log, state }, place);
     if (record !== null && messageIdOf(record) === messageId)
       records.push({ ...record, body: NO_BODY });
   }

@@ -71,7 +71,8 @@ export async function readCarriedAt(
   { log, state }: RecordSource,
   physicalOffset: PhysicalOffset,
 ): Promise<StoredMessage | null> {
-  return readMessageAt(log, state.copyOf(physicalOffset) ?? physicalOffset);
+  const bytes = await whereverItLies(state, physicalOffset, (at) => readRecordAt(log, at));
+  return bytes === null ? null : decodeMessageRecord(bytes);
 }
 
 export async function readRecordAt(
@@ -122,11 +123,21 @@ function carriedHoldAt({ holds }: Replica['state'], holdId: PhysicalOffset): Phy
   return null;
 }
 
+function readQueued({ log, state }: RecordSource, place: Place): Promise<Uint8Array | null> {
+  return whereverItLies(state, place.physicalOffset, (physicalOffset) =>
+    readRecordUnlessGone(log, { physicalOffset, sizeBytes: place.sizeBytes }),
+  );
+}
+
 /** Retention may carry the message during the read. To take it for gone would skip it. */
-async function readQueued({ log, state }: RecordSource, place: Place): Promise<Uint8Array | null> {
-  const placedAt = () => state.copyOf(place.physicalOffset) ?? place.physicalOffset;
+async function whereverItLies(
+  state: RecordSource['state'],
+  name: PhysicalOffset,
+  read: (at: PhysicalOffset) => Promise<Uint8Array | null>,
+): Promise<Uint8Array | null> {
+  const placedAt = () => state.copyOf(name) ?? name;
   for (let physicalOffset = placedAt(); ; physicalOffset = placedAt()) {
-    const bytes = await readRecordUnlessGone(log, { physicalOffset, sizeBytes: place.sizeBytes });
+    const bytes = await read(physicalOffset);
     if (bytes !== null || physicalOffset === placedAt()) return bytes;
   }
 }

@@ -15,7 +15,7 @@ export function* offsetsOfId(
 ): Generator<PhysicalOffset> {
   let newest = -1;
   for (let round = 0; round < FOUND.roundsMax; round++) {
-    const all = state.findByKey(topic, messageId, RECONCILE_LIMITS.sameIdMax);
+    const all = state.findById(topic, messageId, RECONCILE_LIMITS.sameIdMax);
     const unseen = all.filter((offset) => offset > newest);
     if (unseen[0] === undefined) return;
     newest = unseen[0];

@@ -34,9 +34,9 @@ import { commandRecord, type Proposer } from '../leader/proposer.ts';
 import { ReservedNames } from '../leader/reserved-names.ts';
 import type { Capacity } from './capacity.ts';
 import type { GroupUses } from './group-uses.ts';
-import type { KeepDefault } from './keep-default.ts';
 import type { OrderElection } from './order-election.ts';
 import type { Settings } from './settings.ts';
+import { keepingCommands } from './topic-settings.ts';
 
 /** RocketMQ permission bits. */
 export const PERMISSION = { read: 4, write: 2 } as const;
@@ -52,12 +52,10 @@ export interface MetadataOptions {
   readonly uses: GroupUses;
   readonly locks: MessageLocks;
   readonly settings: Settings;
-  readonly keepDefault: KeepDefault;
   readonly election: OrderElection;
 }
 
 export class Metadata {
-  readonly keepDefault: KeepDefault;
   readonly election: OrderElection;
   readonly #state: DerivedState;
   readonly #proposer: Proposer;
@@ -74,7 +72,6 @@ export class Metadata {
   #beforeFirst: (() => Promise<void>) | null = null;
 
   constructor(options: MetadataOptions) {
-    this.keepDefault = options.keepDefault;
     this.election = options.election;
     this.#state = options.state;
     this.#proposer = options.proposer;
@@ -231,7 +228,7 @@ export class Metadata {
     if (command === null) return false;
     const name = topicOfLiteHome(topic) ?? topic;
     if (this.#reserved.has(name)) throw brokerError('topicBeingCreated', { topic: name });
-    const keeping = this.keepDefault.commandsFor(topic, undefined);
+    const keeping = keepingCommands(this.#state, this.#settings, topic, undefined);
     return this.#capacity.holding('topics-max', topic, () => this.#put(term, command, ...keeping));
   }
 

@@ -15,7 +15,7 @@ import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { SettingRow } from '../../../../protocol/requests/settings.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { catalogueHead } from '../../../../store/state/features/catalogue/tables.ts';
-import { keepingTopics, NEW_TOPICS } from '../../../../store/state/features/keeping/tables.ts';
+import { wasKeptByDefault } from '../../../../store/state/features/keeping/tables.ts';
 import { OF_CLUSTER, settingRows } from '../../../../store/state/features/settings/settings.ts';
 import type { Tables } from '../../../../store/state/tables/tables.ts';
 
@@ -67,9 +67,8 @@ export class Settings {
   }
 
   #default(key: SettingKey) {
-    // Feature level 3 has a separate record for this setting (keep-default.ts).
     if (key === 'keep-unconsumed' && this.#state.featureLevel < LEVEL_OF.keepOwed)
-      return this.#state.rows(keepingTopics).get(NEW_TOPICS) !== null;
+      return wasKeptByDefault(this.#state.tables);
     // A new broker group may have joined an upgraded cluster.
     const isNew = this.isFounder && this.#state.rows(catalogueHead).get({}) === null;
     return isNew ? CLUSTER_SETTINGS[key].standard : unrecordedDefault(key);

@@ -1,6 +1,7 @@
 /** Reads, checks and writes the settings that protocol/topic-settings.ts declares. */
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { isReservedKind, TRACE_TOPIC } from '../../../../protocol/reserved-topics.ts';
 import {
   ALL_TOPIC_SETTINGS,
   type AllTopicSettings,
@@ -20,6 +21,7 @@ import {
 import { liteExpiries } from '../../../../store/state/features/lite/lite-choices.ts';
 import { topicSetting } from '../../../../store/state/features/settings/settings.ts';
 import { maxRetentions } from '../../../../store/state/features/topics/topic-start.ts';
+import type { Settings } from './settings.ts';
 
 /** A switch is 0 or 1 here. */
 interface Storage {
@@ -65,14 +67,23 @@ export function keepsUnconsumed(state: DerivedState, topic: string): boolean {
   return FROZEN.keepsUnconsumed.read(state, state.topicNumber(topic)) === 1;
 }
 
-/** Records an operator's choice, also a refusal. Requires feature level 7. */
+/**
+ * Records an operator's choice, and from feature level 7 also a refusal.
+ * @param wanted absent: a new topic follows the cluster's setting, and an existing topic stays as it is
+ */
 export function keepingCommands(
   state: DerivedState,
+  settings: Settings,
   topic: string,
-  keepsUnconsumed: boolean | undefined,
+  wanted: boolean | undefined,
 ): readonly Command[] {
+  const keepsByItself = state.featureLevel >= LEVEL_OF.keepOwed;
+  // Reserved topics follow the topics that they serve (keeping/needs.ts). Usually nobody consumes traces.
+  const isExempt = state.topic(topic) !== null || isReservedKind(topic) || topic === TRACE_TOPIC;
+  const isInherited = !isExempt && settings.get('keep-unconsumed') !== keepsByItself;
+  const keepsUnconsumed = wanted ?? (isInherited ? !keepsByItself : undefined);
   const commands = topicSettingCommands(state, topic, { keepsUnconsumed });
-  if (keepsUnconsumed !== letsExpire(state.tables, topic)) return commands;
+  if (!keepsByItself || keepsUnconsumed !== letsExpire(state.tables, topic)) return commands;
   const value = keepsUnconsumed ? '' : '1';
   return [...commands, { kind: 'settingPut', topic, key: LETS_EXPIRE_SETTING, value }];
 }

@@ -57,6 +57,7 @@ import {
   consumedTopicOf,
   formatDescent,
   GONE_ORIGINAL,
+  hasOutlivedOriginal,
   isLeftBehind,
   namesOriginal,
   type OriginalPlace,
@@ -198,8 +199,9 @@ export class DeadLetters {
     const original = await this.#originalOf(letter, topic);
     const isPulled = (each: string) => replica.state.pulling.queues(group, each).size > 0;
     // A member's own copy has become the letter, or the first release has written it.
+    const namesNone = !letter.death?.clientId && !namesOriginal(letter.message);
     const isUnnamed =
-      original === null && !letter.death?.clientId && !namesOriginal(letter.message);
+      original === null && (namesNone || hasOutlivedOriginal(this.#context, letter.message));
     const copy = replayedOf(letter.message, topic, original ?? (isUnnamed ? null : GONE_ORIGINAL));
     // A member may send its own copy to any broker group, even one in which nobody pulls the topic.
     if (isPulled(topic) || (isUnnamed && isPulled(retryTopicOf(group)))) {

@@ -19,7 +19,7 @@ import {
   printOf,
 } from '../../../common/message-identity.ts';
 import type { LeaderTime } from '../../core/leader/leader-time.ts';
-import { readMessageAt } from '../../core/messages/message-reader.ts';
+import { readCarriedAt } from '../../core/messages/message-reader.ts';
 import type { TransactionSettings } from '../../core/messages/transaction-limits.ts';
 import { firstOutcomesOf, isOfOtherSend, sendOf } from './first-outcome.ts';
 import type { Attempt, MessagePlace, PendingSend } from './pending-send.ts';
@@ -172,7 +172,7 @@ export class RecentSends {
   /** Returns null if the record is gone or damaged. The scrubber reports damage, which must not fail a send. */
   async #read(place: PhysicalOffset): Promise<StoredMessage | null> {
     try {
-      return await readMessageAt(this.#replica.log, place);
+      return await readCarriedAt(this.#replica, place);
     } catch (error) {
       if (!(error instanceof CorruptionError)) throw error;
       return null;

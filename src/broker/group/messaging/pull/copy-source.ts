@@ -21,7 +21,7 @@ import { BrokerError } from '../../../common/broker-api.ts';
 import { SEND_BACK } from '../../../common/limits/pull.ts';
 import { checkGroupName, checkTopicName, retryTopicOf } from '../../../common/names.ts';
 import { type GroupContext, otherBrokerGroups } from '../../core/context.ts';
-import { readMessageAt } from '../../core/messages/message-reader.ts';
+import { readCarriedAt } from '../../core/messages/message-reader.ts';
 import { consumedTopicOf, isFinished, isLeftBehind } from './retry-copy.ts';
 import { UNREAD_RETRIES } from './retry-limits.ts';
 
@@ -91,11 +91,11 @@ async function mayHaveSource(context: GroupContext, group: string, copy: StoredM
     !(isFixed(state.layout(each.topic)) && isLeftBehind(context, each));
   for (const topic of [copy.topic, retryTopicOf(group)]) {
     if (state.topic(topic) === null) continue;
-    const places = state.findByKey(topic, messageIdOf(copy) ?? '', SEND_BACK.sameIdMax);
+    const places = state.findById(topic, messageIdOf(copy) ?? '', SEND_BACK.sameIdMax);
     // The source may be beyond the limit.
     if (places.length === SEND_BACK.sameIdMax) return true;
     for (const at of places) {
-      const other = await readMessageAt(replica.log, at);
+      const other = await readCarriedAt(replica, at);
       if (other !== null && mayBeSource(other)) return true;
     }
   }

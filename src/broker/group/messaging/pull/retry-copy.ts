@@ -68,6 +68,14 @@ export function namesOriginal(copy: StoredMessage): boolean {
   return (descentOf(copy)?.original ?? null) !== null;
 }
 
+/** Retention keeps a pull consumer's copy, but not its original. The copy then stands for the message. */
+export function hasOutlivedOriginal({ replica: { state } }: Sources, copy: StoredMessage): boolean {
+  const { physicalOffset } = descentOf(copy)?.original ?? GONE_ORIGINAL;
+  const isBeforeLog =
+    physicalOffset < state.logStart.offset && state.copyOf(physicalOffset) === null;
+  return isBeforeLog && physicalOffset !== GONE_ORIGINAL.physicalOffset;
+}
+
 /** @returns null if the copy names no original, or this log does not have it */
 export async function originalOf(
   { replica: { log, state } }: Sources,

@@ -1,7 +1,7 @@
 /**
  * Hands retries over from pull to pop. Pull consumers get their failed messages as copies in the retry topic. Once none
  * of them is left, pop consumers get the originals instead, each in its own queue, and the attempts keep counting. For a
- * copy that names no original they get the copy (addressed-retry.ts).
+ * copy that names no original, or has outlived it, they get the copy (addressed-retry.ts).
  *
  * Invariants:
  * - A copy is handed over once: its mark is applied together with the outcome.
@@ -31,7 +31,13 @@ import type { MarkedCopy } from '../put-back/store-copy.ts';
 import { storeAddressed } from './addressed-retry.ts';
 import { rewindUnseenMembers, writePosition } from './position-commands.ts';
 import type { QueueOwnership } from './queue-ownership.ts';
-import { consumedTopicOf, isLeftBehind, namesOriginal, originalOf } from './retry-copy.ts';
+import {
+  consumedTopicOf,
+  hasOutlivedOriginal,
+  isLeftBehind,
+  namesOriginal,
+  originalOf,
+} from './retry-copy.ts';
 
 /** A message in the retry topic. */
 interface Copy {
@@ -172,9 +178,9 @@ export class RetryHandOver {
     const note = { ...letter, atMs: time.nowMs(), runId: RUN_ID };
     if (this.#isGivenUp(copy)) return this.#moveToDeadLetters(copy, note, 'unwanted');
     const isNamed = namesOriginal(copy.message) && sourcePlaceOf(copy.message) === null;
-    const isGiven = await (isNamed
-      ? this.#redeliver(term, copy, note)
-      : this.#store(term, copy, note));
+    const isRedelivered = isNamed && (await this.#redeliver(term, copy, note));
+    const standsAlone = !isNamed || hasOutlivedOriginal(this.#context, copy.message);
+    const isGiven = isRedelivered || (standsAlone && (await this.#store(term, copy, note)));
     if (!isGiven) await this.#moveToDeadLetters(copy, note, 'failed');
   }
 

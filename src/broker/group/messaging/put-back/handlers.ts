@@ -26,7 +26,7 @@ import { checkPlainTopic } from '../../../common/send-validation.ts';
 import { requireCaller } from '../../../common/slices.ts';
 import { type GroupContext, otherBrokerGroups } from '../../core/context.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
-import { readMessageAt } from '../../core/messages/message-reader.ts';
+import { readCarriedAt } from '../../core/messages/message-reader.ts';
 import { isPurged } from '../../core/messages/queues.ts';
 import { offsetsOfId } from '../../core/messages/same-id.ts';
 import { groupNotFound } from '../../core/metadata/metadata.ts';
@@ -228,7 +228,7 @@ async function hasCopy(
 ): Promise<boolean> {
   const id = messageIdOf(message) ?? '';
   for (const place of offsetsOfId(state, message.topic, id)) {
-    const copy = await readMessageAt(replica.log, place);
+    const copy = await readCarriedAt(replica, place);
     if (copy === null || messageIdOf(copy) !== id || senderIn(copy) !== senderIn(message)) continue;
     if (replacesPurged === true && isPurged(state, copy)) continue;
     if (addresseeOf(copy) === null || addresseeOf(copy) === addresseeOf(message)) return true;

@@ -133,7 +133,7 @@ async function findByKey(
   const found: StoredMessage[] = [];
   let sizeBytes = 0;
   const query = { topics: [topic, liteHomeOf(topic)], key, fromMs, toMs };
-  for await (const place of placesOfKey(clock, state, query, signal)) {
+  for await (const place of placesOfKey(clock, { log, state }, query, signal)) {
     if (found.length >= Math.min(countMax, FOUND.countMax) || sizeBytes > FOUND.sizeBytesMax) break;
     const message = await readCarriedAt({ log, state }, place);
     if (message === null) continue;

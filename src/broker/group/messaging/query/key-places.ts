@@ -2,11 +2,13 @@
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import type { PhysicalOffset } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
+import { keysOf } from '../../../../protocol/message/message-record.ts';
 import { termOfOnceKey } from '../../../../protocol/message/once-key.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { onceTimesOf } from '../../../../store/state/features/messages/once-times.ts';
 import { FOUND } from '../../../common/limits/queries.ts';
 import { requireCaller, Slices } from '../../../common/slices.ts';
+import { type RecordSource, readMessage } from '../../core/messages/message-reader.ts';
 import {
   readKeyPage,
   readOffsetAfter,
@@ -31,10 +33,11 @@ export interface KeyQuery {
  */
 export async function* placesOfKey(
   clock: Clock,
-  state: DerivedState,
+  source: RecordSource & { readonly state: DerivedState },
   query: KeyQuery,
   signal: AbortSignal,
 ): AsyncGenerator<PhysicalOffset> {
+  const { state } = source;
   let before = query.before ?? Number.POSITIVE_INFINITY;
   for await (const place of indexedPlaces(clock, state, query, signal)) {
     before = place;
@@ -42,13 +45,23 @@ export async function* placesOfKey(
   }
   const { fromMs, key, topics, toMs } = query;
   const { carried } = state.tables.queues;
-  const units = (carried.count === 0 ? [] : topics).flatMap((topic) =>
-    [key, termOfOnceKey(key)].flatMap((term) => carried.withTerm(state.topicNumber(topic), term)),
+  const numbers = (carried.count === 0 ? [] : topics).map((topic) => state.topicNumber(topic));
+  const terms = [key, termOfOnceKey(key)];
+  const sure = new Set(
+    numbers.flatMap((each) => terms.flatMap((term) => carried.withTerm(each, term))),
   );
-  const places = units
-    .filter(({ storeTimestampMs: ms }) => ms >= fromMs && ms <= toMs)
-    .map(({ physicalOffset }) => physicalOffset);
-  yield* [...new Set(places)].filter((place) => place < before).sort((a, b) => b - a);
+  const units = [...new Set([...sure, ...numbers.flatMap((each) => carried.withMoreKeys(each))])]
+    .filter(
+      ({ physicalOffset, storeTimestampMs: ms }) =>
+        physicalOffset < before && ms >= fromMs && ms <= toMs,
+    )
+    .sort((a, b) => b.physicalOffset - a.physicalOffset);
+  for (const unit of units) {
+    requireCaller(signal);
+    const message = sure.has(unit) ? null : await readMessage(source, unit);
+    if (sure.has(unit) || (message !== null && keysOf(message).includes(key)))
+      yield unit.physicalOffset;
+  }
 }
 
 /** The key index has no message from before the log start. */

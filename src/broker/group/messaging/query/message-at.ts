@@ -68,7 +68,7 @@ async function releasedOf(
   if (holdId === null || holdId >= state.logStart.offset) return null;
   const topics = state.topics().map(({ topic }) => topic);
   const query = { topics, key: keyOfHoldId(holdId), ...ALL_TIME };
-  for await (const place of placesOfKey(clock, state, query, signal))
+  for await (const place of placesOfKey(clock, replica, query, signal))
     return readCarriedAt(replica, place);
   return null;
 }
@@ -87,7 +87,7 @@ async function latestCopyOf(
 ): Promise<StoredMessage> {
   const query = { topics: [held.topic], key: messageIdOf(held) ?? '', ...ALL_TIME };
   let latest: StoredMessage | null = null;
-  for await (const place of placesOfKey(clock, state, query, signal)) {
+  for await (const place of placesOfKey(clock, replica, query, signal)) {
     if (place <= held.physicalOffset) break;
     const copy = await readCarriedAt(replica, place);
     if (copy === null || !isCopyOf(held, copy)) continue;

@@ -73,7 +73,7 @@ async function find(
     topic === '' ? state.topics().map((config) => config.topic) : [topic, liteHomeOf(topic)];
   const places = isByTime
     ? await placesByTime(clock, state, request)
-    : placesOfKey(clock, state, { topics, key: id, fromMs, toMs }, signal);
+    : placesOfKey(clock, { log, state }, { topics, key: id, fromMs, toMs }, signal);
   const found: FoundMessage[] = [];
   let sizeBytes = 0;
   for await (const place of places) {

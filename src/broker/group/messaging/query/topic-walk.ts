@@ -47,12 +47,12 @@ export async function* walkTopic(context: GroupContext, walk: Walk): AsyncGenera
 }
 
 /** null: the key is so frequent that reading the queues costs less. */
-async function keyPlaces({ clock, state }: GroupContext, walk: Walk, key: string) {
+async function keyPlaces({ clock, replica, state }: GroupContext, walk: Walk, key: string) {
   const { fromMs, high, low, signal, toMs, topic } = walk;
   const before = localPhysicalOf(state, high);
   const query = { topics: [topic, liteHomeOf(topic)], key, fromMs, toMs, before };
   const places: PhysicalOffset[] = [];
-  for await (const place of placesOfKey(clock, state, query, signal)) {
+  for await (const place of placesOfKey(clock, replica, query, signal)) {
     const position = shownPhysicalOf(state, place);
     if (position < low) break;
     if (position < high && places.push(place) > LIMITS.keyPlacesMax) return null;

@@ -100,7 +100,7 @@ class Search {
     const from = unread.reduce<number>((lowest, each) => Math.min(lowest, each.from), end);
     const found = new Map<QueueOffset, OwedMessage>();
     const queue = { topicNumber: topic.number, queueId };
-    const sieve = new Sieve(replica, topic.number, unread);
+    const sieve = new Sieve(replica, unread);
     const unsifted = messagesBetween(tables, queue, from, end);
     for (const offsets of [...others, unsifted]) {
       await step();

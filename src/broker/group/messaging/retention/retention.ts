@@ -92,12 +92,7 @@ export class Retention implements LeaderTask {
   }
 
   #check(pace: Pace): void {
-    const { clock, metadata, proposer, state, time } = this.#context;
-    const setting = metadata.keepDefault.unrecorded();
-    if (setting !== null)
-      runInBackground(
-        async () => void (await proposer.proposeCommand(proposer.requireTerm(), setting)),
-      );
+    const { clock, state, time } = this.#context;
     if (state.admin.paused.includes('deletion')) return;
     const nowMs = Math.min(time.nowMs(), Math.floor(this.#wallAheadMs + clock.monotonicMs()));
     this.#expire(nowMs, pace);

@@ -35,7 +35,7 @@ import { groupOfRetryTopic } from '../../../common/names.ts';
 import { recordProblemOf } from '../../../common/request-bounds.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
-import { readMessageAt } from '../../core/messages/message-reader.ts';
+import { readMessage } from '../../core/messages/message-reader.ts';
 import { queueOf } from '../../core/messages/queues.ts';
 import { progressOf } from '../../core/metadata/import-progress.ts';
 import { requireSameItems } from '../../core/metadata/item-ids.ts';
@@ -140,7 +140,7 @@ export async function withLastImported(
   for (const row of progressOf(state, topic)) {
     const hasAny = row.next > row.first;
     const unit = hasAny ? state.queueUnit(topic, row.queueId, QueueOffset(row.next - 1)) : null;
-    const message = unit && (await readMessageAt(log, unit.physicalOffset));
+    const message = unit && (await readMessage({ log, state }, unit));
     const from = message && sourcePlaceOf(message);
     const isLast =
       from?.source === row.source &&

@@ -36,7 +36,7 @@ import {
 } from '../../../common/message-identity.ts';
 import { groupOfRetryTopic } from '../../../common/names.ts';
 import { type GroupContext, otherBrokerGroups } from '../../core/context.ts';
-import { readMessageAt } from '../../core/messages/message-reader.ts';
+import { readCarriedAt } from '../../core/messages/message-reader.ts';
 import { offsetsOfId } from '../../core/messages/same-id.ts';
 import type { LostRecord } from './lost-records.ts';
 
@@ -144,7 +144,7 @@ async function* equalsOf(
   if (lost === null) return;
   for (const offset of offsetsOfId(state, lost.topic, lost.messageId)) {
     if (offset < fromOffset) continue;
-    const copy = await readMessageAt(replica.log, offset).catch(unlessDamaged);
+    const copy = await readCarriedAt(replica, offset).catch(unlessDamaged);
     const found = copy === null ? null : identityAsSent(copy);
     if (copy !== null && found !== null && isSameMessage(lost, found)) yield copy;
   }

@@ -25,10 +25,10 @@ import {
   splitKey,
 } from '../../../../store/state/features/catalogue/tables.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
+import { wasKeptByDefault } from '../../../../store/state/features/keeping/tables.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { DEFAULT_MAX_ATTEMPTS } from '../../../common/limits/metadata.ts';
 import { liteHomeOf } from '../../../common/names.ts';
-import { keepsByDefault } from '../../core/metadata/keep-default.ts';
 import { PERMISSION } from '../../core/metadata/metadata.ts';
 import { differenceOf } from './differences.ts';
 import { exists, itemOf, removalCommands, settingCommands } from './items.ts';
@@ -258,7 +258,7 @@ function hasDefaultSettings(
   const { permission, messageTypes, minRetentionMs, maxRetentionMs, liteExpiryMs } = topic;
   if (topic.settings !== undefined) return false;
   const isSet = messageTypes.length + minRetentionMs + maxRetentionMs + liteExpiryMs > 0;
-  const isKeptByChoice = topic.keepsUnconsumed && !keepsByDefault(state);
+  const isKeptByChoice = topic.keepsUnconsumed && !wasKeptByDefault(state.tables);
   return !isSet && !isKeptByChoice && permission === (PERMISSION.read | PERMISSION.write);
 }
 

@@ -33,6 +33,7 @@ import { shownQueues } from '../../core/metadata/shown-queues.ts';
 import { topicRoleOf } from '../../core/metadata/topic-role.ts';
 import {
   checkTopicSettings,
+  keepingCommands,
   keepsOwed,
   topicSettingCommands,
   topicSettingsOf,
@@ -166,7 +167,12 @@ export class Topics {
     if (change.permission !== undefined) checkPermission(change.permission);
     const put = this.#context.metadata.topicPut(topic, queueCount, change.permission);
     const { keepsUnconsumed, ...others } = change;
-    const keeping = this.#context.metadata.keepDefault.commandsFor(topic, keepsUnconsumed);
+    const keeping = keepingCommands(
+      this.#context.state,
+      this.#context.settings,
+      topic,
+      keepsUnconsumed,
+    );
     checkTopicSettings(change);
     const declared = topicSettingCommands(this.#context.state, topic, others);
     const commands = [

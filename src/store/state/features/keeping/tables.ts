@@ -18,6 +18,11 @@ export const keepingTopics = defineTable({
   valueColumns: { abandonedBefore: u64Column },
 });
 
+/** The setting `keep-unconsumed`, as leaders up to version 0.6.0 recorded it. */
+export function wasKeptByDefault(tables: Tables): boolean {
+  return tables.of(keepingTopics).get(NEW_TOPICS) !== null;
+}
+
 /** The key of a topic's row among the settings, which says that an operator lets its unconsumed messages expire. */
 export const LETS_EXPIRE_SETTING = 'letsExpire';
 

@@ -16,13 +16,13 @@ import {
   u64,
 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
-import { carriedTermHash } from '../../tables/messages/carried-messages.ts';
+import { carriedTermHash, MORE_KEYS } from '../../tables/messages/carried-messages.ts';
 import { IndexTerms, termSizeBytesAt } from '../../tables/messages/index-terms.ts';
 import { QueueCut } from '../account/queue-cut.ts';
 import { occasionOf, removeCut } from '../account/unconsumed-removals.ts';
 import { defineCommand } from '../define-command.ts';
 import { Needs } from '../keeping/needs.ts';
-import { debtsOf } from './debts.ts';
+import { debtsOf, digestOf } from './debts.ts';
 
 const messagesCarryFormat = commandFormat(
   'messagesCarry',
@@ -78,13 +78,9 @@ function termHashesOf(records: Uint8Array, at: number): string {
   const [all, terms]: [string, string[]] = [encoded.toString(), []];
   for (let from = 0; from < all.length; from += termSizeBytesAt(encoded.view, from))
     terms.push(all.slice(from, from + termSizeBytesAt(encoded.view, from)));
-  return terms
-    .filter(
-      (_, number) =>
-        number < TERMS_KEPT.firstCount || number >= terms.length - TERMS_KEPT.lastCount,
-    )
-    .map(carriedTermHash)
-    .join('');
+  const { firstCount, lastCount } = TERMS_KEPT;
+  const leftOut = terms.splice(firstCount, Math.max(0, terms.length - firstCount - lastCount));
+  return terms.map(carriedTermHash).join('') + (leftOut.length > 0 ? MORE_KEYS : '');
 }
 
 const queueThinFormat = commandFormat(
@@ -94,8 +90,11 @@ const queueThinFormat = commandFormat(
     topic: field(1, text),
     queueId: field(2, u32),
     beforeOffset: field(3, physicalOffset),
-    /** From this offset on, the filter of the group accepts only messages that are carried. */
-    sifted: field(4, list({ group: field(1, text), from: field(2, queueOffset) })),
+    /** From this offset on, the filters with this digest accept only messages that are carried. */
+    sifted: field(
+      4,
+      list({ group: field(1, text), from: field(2, queueOffset), filters: field(3, text) }),
+    ),
     cause: field(5, word(['age', 'size'] as const)),
     atMs: field(6, u64),
   },
@@ -118,9 +117,11 @@ export const queueThin = defineCommand(queueThinFormat, {
     const { beforeOffset, queueId } = command;
     const cut = new QueueCut(tables.queues, topic.number, queueId, beforeOffset, 'copyOffset');
     const { unread, others } = debtsOf(tables, needs, topic, queueId, cut.end);
-    const siftedFrom = new Map(command.sifted.map(({ group, from }) => [group, from]));
-    for (const { group, from } of unread) {
-      const isSifted = from >= (siftedFrom.get(group) ?? Number.POSITIVE_INFINITY);
+    const sifted = new Map(command.sifted.map((each) => [each.group, each]));
+    for (const { group, from, filters } of unread) {
+      const known = sifted.get(group);
+      const isSifted =
+        known !== undefined && known.from <= from && known.filters === digestOf(filters);
       if (!isSifted && cut.countFrom(from) > 0) return refusal;
     }
     for (const offsets of others) for (const at of offsets) if (cut.takes(at)) return refusal;

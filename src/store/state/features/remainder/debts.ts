@@ -2,17 +2,25 @@
  * Each message that a queue still owes before an offset, by the rules of needs.ts. The leader carries these forward, and
  * `apply` checks by the same list that no other one was needed.
  */
+import { createHash } from 'node:crypto';
 import { advance, type QueueOffset } from '../../../../base/units.ts';
 import type { QueueName } from '../../tables/messages/message-order.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
+import { type RecordedFilter, recordedFilters } from '../consumers/member-filters.ts';
 import { replays } from '../dead-letters/replay-table.ts';
 import type { Needs } from '../keeping/needs.ts';
 import { deadOriginals } from '../keeping/tables.ts';
 
+/** The group is owed what any of the filters accepts, from the offset on. */
+export interface Unread {
+  readonly group: string;
+  readonly from: QueueOffset;
+  readonly filters: readonly RecordedFilter[];
+}
+
 export interface Debts {
-  /** Each of these groups is owed what its filter accepts, from that offset on. */
-  readonly unread: readonly { readonly group: string; readonly from: QueueOffset }[];
+  readonly unread: readonly Unread[];
   /** Ascending runs of offsets. They keep no cursor of the database open, so the caller may pause between two offsets. */
   readonly others: readonly Iterable<QueueOffset>[];
 }
@@ -26,7 +34,7 @@ export function debtsOf(
 ): Debts {
   const queue = { topicNumber: topic.number, queueId };
   const { min } = tables.queues.range(topic.number, queueId);
-  const unread: Debts['unread'][number][] = [];
+  const unread: Unread[] = [];
   const others: Iterable<QueueOffset>[] = [originalsOf(tables, needs, queue, end)];
   for (const group of needs.readersOf(topic)) {
     if (group === null) {
@@ -35,7 +43,12 @@ export function debtsOf(
     }
     const key = { ...queue, group };
     const { nextOffset, inFlightCount, waitingCount } = tables.consumerOffsets.position(key, min);
-    if (nextOffset < end) unread.push({ group, from: nextOffset });
+    if (nextOffset < end)
+      unread.push({
+        group,
+        from: nextOffset,
+        filters: recordedFilters(tables, group, topic.number),
+      });
     if (inFlightCount + waitingCount === 0) continue;
     const { deliveries, order } = tables.consumerOffsets.inFlight(key, min);
     others.push(deliveries.between(min, end).map(({ queueOffset }) => queueOffset));
@@ -44,6 +57,12 @@ export function debtsOf(
       others.push(inOrder(tables, queue, orderKey, firstOffset, passedEnd));
   }
   return { unread, others };
+}
+
+/** LOG. Tells whether the filters of a group have changed between the leader's search and `apply`. */
+export function digestOf(filters: readonly RecordedFilter[]): string {
+  const expressions = filters.map(({ filter }) => JSON.stringify(filter)).sort();
+  return createHash('sha256').update(expressions.join()).digest('base64');
 }
 
 /** The offsets of the queue's messages in [from, end). */

@@ -45,6 +45,9 @@ export interface CarriedUnit extends QueueUnit {
   readonly termHashes: string;
 }
 
+/** LOG. Ends the hashes of a message that has more keys than its row has room for. */
+export const MORE_KEYS = '*';
+
 /**
  * LOG. 64 bits make a false match unlikely enough that no reader confirms one.
  * @param term as `indexedKey` makes it
@@ -145,13 +148,24 @@ export class CarriedMessages {
     return this.#byName.get(physicalOffset)?.copyOffset ?? null;
   }
 
-  /** The topic's messages with the id or key. */
+  withId(topicNumber: number, messageId: string): readonly CarriedUnit[] {
+    return this.#search(topicNumber, messageId, (hashes, hash) => hashes.startsWith(hash));
+  }
+
+  /** The topic's messages that have the id or key among their hashes. */
   withTerm(topicNumber: number, term: string): readonly CarriedUnit[] {
+    return this.#search(topicNumber, term, (hashes, hash) => hashes.includes(hash));
+  }
+
+  /** The topic's messages that may have any key: only their records say. */
+  withMoreKeys(topicNumber: number): readonly CarriedUnit[] {
+    return this.#search(topicNumber, '', (hashes) => hashes.endsWith(MORE_KEYS));
+  }
+
+  #search(topicNumber: number, term: string, has: (hashes: string, hash: string) => boolean) {
     const queues = [...(this.#topics.get(topicNumber)?.values() ?? [])];
     const hash = queues.length === 0 ? '' : carriedTermHash(indexedKey(binaryOf(term)));
-    return queues.flatMap(({ units }) =>
-      units.filter(({ termHashes }) => termHashes.includes(hash)),
-    );
+    return queues.flatMap(({ units }) => units.filter(({ termHashes }) => has(termHashes, hash)));
   }
 
   /** Adds messages, or records their newer copies. */

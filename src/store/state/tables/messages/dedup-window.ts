@@ -6,7 +6,7 @@
  * are not old when they come.
  *
  * The window is the end of the message list, so leaving it costs nothing but moving its start. It
- * may reach back beyond the start of the log; a message that is gone from the log is stored again.
+ * may reach back beyond the start of the log; a message that is gone, and was not carried forward, is stored again.
  */
 import { TABLE } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
