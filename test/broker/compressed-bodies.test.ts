@@ -8,6 +8,7 @@ import { QueueOffset } from '../../src/base/units.ts';
 import type { DeliveredMessage, OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../src/broker/common/limits/consume.ts';
 import { toWireMessage } from '../../src/broker/front/grpc/delivery.ts';
+import { CODE } from '../../src/broker/front/grpc/status-codes.ts';
 import { expandedBody } from '../../src/cli/message/body.ts';
 import { contentOf } from '../../src/client/messaging/messages.ts';
 import { threadExpander } from '../../src/node/broker/expander.ts';
@@ -81,7 +82,16 @@ async function start(t: TestContext, bodies: readonly Uint8Array[]) {
     queueOffset = numberIn(answer, 'nextBeginOffset');
     return decodeMessageRecords(answer.body);
   };
-  return { ...fixture, client, pop, pull };
+  const letters = async () => {
+    const list = {
+      kind: 'deadLetterList',
+      group: GROUP,
+      from: QueueOffset(0),
+      countMax: 9,
+    } as const;
+    return (await fixture.serve(list, 'deadLetters')).letters.map(({ body }) => Buffer.from(body));
+  };
+  return { ...fixture, client, letters, pop, pull };
 }
 
 test('a POP consumer gets 32 bodies of 1 MiB as the Java client compressed them', async (t) => {
@@ -101,8 +111,8 @@ for (const way of ['pop', 'pull'] as const) {
     }
   });
 
-  test(`a classic ${way} gives a body that cannot be expanded alone, and not as compressed`, async (t) => {
-    const bad = [GZIP.subarray(0, 100), gzipSync(TOO_LARGE), Buffer.from('not compressed')];
+  test(`a classic ${way} gives a damaged body alone, and not as compressed`, async (t) => {
+    const bad = [GZIP.subarray(0, 100), Buffer.from('not compressed')];
     const bodies = bad.flatMap((body) => [gzipSync('good'), body]);
     const answers = await answersOf((await start(t, bodies))[way]);
     deepEqual(
@@ -110,9 +120,20 @@ for (const way of ['pop', 'pull'] as const) {
       bad.flatMap((body) => [[[0, Buffer.from('good')]], [[0, body]]]),
     );
   });
+
+  test(`a classic ${way} makes a dead letter of a body that is too large to expand, unless it is zlib`, async (t) => {
+    const foreign = [gzipSync(TOO_LARGE), repetitiveZstd(129)];
+    const scene = await start(t, [...foreign, deflateSync(TOO_LARGE)]);
+    const answers = [await scene[way](), await scene[way](), await scene[way]()];
+    deepEqual(
+      answers.flat().map((message) => [messageIdOf(message), message.sysFlag]),
+      [['m2', 1]],
+    );
+    deepEqual(await scene.letters(), foreign);
+  });
 }
 
-test('a classic pull verifies each body, and one that is too large for that comes last', async (t) => {
+test('a classic pull verifies each body, and one that is too large to expand comes last', async (t) => {
   const bodies = [SMALL, ZLIB.subarray(0, 100), SMALL, deflateSync(TOO_LARGE), SMALL, SMALL];
   const answers = await answersOf((await start(t, bodies)).pull);
   deepEqual(
@@ -133,16 +154,25 @@ test('the only body of a classic pull reaches the listener if it is damaged', as
   );
 });
 
-test('classic consumers, of which Go and C++ read only zlib, get Zstandard expanded unless it is too large', async (t) => {
-  const large = repetitiveZstd(129);
-  const messages = (await answersOf((await start(t, [repetitiveZstd(1), large])).pull)).flat();
+test('a classic pull finds damage behind the limit of expansion', async (t) => {
+  const { pull } = await start(t, [deflateSync(TOO_LARGE).subarray(0, -1)]);
   deepEqual(
-    messages.map(({ body, sysFlag }) => [body.length, sysFlag & 1]),
-    [
-      [64 * 1_024, 0],
-      [large.length, 1],
-    ],
+    (await pull()).map(({ sysFlag }) => sysFlag),
+    [0],
   );
+});
+
+test('a pull of its own dead letters gets such a body as it is stored, and copies nothing', async (t) => {
+  const large = gzipSync(TOO_LARGE);
+  const { client, letters, pull } = await start(t, [large]);
+  await pull();
+  const [letter] = decodeMessageRecords((await classicPull(client, `%DLQ%${GROUP}`)).body);
+  deepEqual([letter?.sysFlag, await letters()], [0, [large]]);
+});
+
+test('classic consumers, of which Go and C++ read only zlib, get Zstandard expanded', async (t) => {
+  const [message] = await (await start(t, [repetitiveZstd(1)])).pull();
+  deepEqual([message?.body.length, message?.sysFlag], [64 * 1_024, 0]);
 });
 
 test('a classic search is limited by the size after expansion', async (t) => {
@@ -170,6 +200,30 @@ test('a gRPC pull is limited by the size after expansion, and goes on behind its
   deepEqual(
     answers.flat().map(({ systemProperties }) => systemProperties?.messageId),
     numbered(8),
+  );
+});
+
+test('a gRPC pull gets a body in a form that its client reads, or stops before it', async (t) => {
+  const large = Buffer.alloc(4 * MIB - 1_024);
+  const { grpc } = await start(t, [
+    deflateSync(large),
+    deflateSync(TOO_LARGE),
+    ZLIB.subarray(0, 99),
+  ]);
+  const client = grpc.connect('puller');
+  client.metadata.set('x-mq-language', 'RUST');
+  const pullAt = (offset: number) =>
+    client.collect<Answer & { message?: WireMessage; nextOffset?: number }>('pullMessage', {
+      group: { name: GROUP },
+      messageQueue: { topic: { name: TOPIC }, id: 0 },
+      offset,
+      batchSize: 32,
+    });
+  const [, first, end] = await pullAt(0);
+  deepEqual([first?.message?.body.length, end?.nextOffset], [large.length, 1]);
+  deepEqual(
+    [await pullAt(1), await pullAt(2)].map((all) => all.map(({ status }) => status?.code)),
+    [[CODE.messageBodyTooLarge], [CODE.messageCorrupted]],
   );
 });
 

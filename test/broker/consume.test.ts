@@ -379,6 +379,21 @@ test('what a client held when it said goodbye is visible after a second', async 
   deepEqual(ids(await polling), ['a']);
 });
 
+test("a goodbye under another user's client id releases nothing", async () => {
+  const { send, receive, serve, clock } = await openBroker();
+  await send({ messageId: 'a' });
+  await receive({ autoRenew: true, quotaUser: 'owner' });
+  const other = { clientId: 'c1', userName: 'other' };
+  await serve({ kind: 'clientSeen', ...other }, 'noted');
+  await serve({ kind: 'clientGone', ...other }, 'noted');
+  await serve({ kind: 'connectionLost', ...other, handle: '', isGone: true }, 'noted');
+  await clock.advanceSettling(2_000);
+  deepEqual(ids(await receive({ clientId: 'c2' })), []);
+  await serve({ kind: 'clientGone', clientId: 'c1', userName: 'owner' }, 'noted');
+  await clock.advanceSettling(2_000);
+  deepEqual(ids(await receive({ clientId: 'c2' })), ['a']);
+});
+
 test('polls end at once when leadership is lost', async () => {
   const { receive, replica, serve } = await openBroker();
   await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');

@@ -134,3 +134,23 @@ test('a transaction that its producer cannot be asked about does not break the c
   match(JSON.stringify(logged), /grpc.check_too_large/);
   match(JSON.stringify((await telemetry.commands(2))[1]), /"messageId":"small"/);
 });
+
+test('a producer is not asked about a compressed body that it would misread', async (t) => {
+  const { clock, gateway, send, sessions } = await openBothPorts(t, { isFounder: true });
+  const { connect } = await setUp(t, { gateway, ...sessions });
+  const [cpp, go] = ['CPP', 'GO'].map((language) => {
+    const producer = connect(language);
+    producer.metadata.set('x-mq-language', language);
+    const telemetry = producer.telemetry();
+    telemetry.say({ settings: { clientType: 1, publishing: { topics: [topic] } } });
+    return telemetry;
+  });
+  await Promise.all([cpp!.commands(1), go!.commands(1)]);
+  for (const body of [gzipSync('a'), gzipSync('b'), deflateSync('c')]) {
+    const messageId = body[0] === 0x1f ? 'gzip' : 'zlib';
+    await send({ messageId, isTransactional: true, body, bodyEncoding: 'gzip' });
+  }
+  await clock.advanceSettling(10_000);
+  match(JSON.stringify((await cpp!.commands(2))[1]), /"messageId":"zlib"/);
+  match(JSON.stringify((await go!.commands(3))[2]), /"messageId":"gzip"/);
+});

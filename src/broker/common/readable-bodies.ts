@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - An answer is limited by its size after expansion, and always has its first message.
- * - A body that cannot be expanded goes out as it is stored, and alone: a client that fails on it loses no other message.
+ * - A body that cannot be expanded comes as it is stored, and alone. The port decides whether its client gets it.
  */
 import {
   compressionOf,
@@ -63,7 +63,10 @@ export class ReadableBodies {
       const readable =
         message === foreign[expandedCount] ? withBody(message, expanded[expandedCount++]) : message;
       if (readable === null && fitting.length > 0) break;
-      if (readable === null) return [unexpanded(message, reader, expanded[0]?.form === 'damaged')];
+      if (readable === null)
+        return [
+          reader === 'classic' && expanded[0]?.form === 'damaged' ? unmarked(message) : message,
+        ];
       sizeBytes += recordFormOf(readable).sizeBytes;
       if (fitting.length > 0 && sizeBytes > CONSUME_LIMITS.batchSizeBytesMax) break;
       fitting.push(readable);
@@ -103,12 +106,6 @@ function withBody(
   const flags = expanded.form === 'gzip' ? SYS_FLAG.bodyCompressed : 0;
   const sysFlag = (message.sysFlag & ~COMPRESSION_FLAGS) | flags;
   return { ...message, body: expanded.body, sysFlag };
-}
-
-/** Passes on a body that the broker cannot expand. The classic Java client can if it is valid, and not gzip. */
-function unexpanded(message: StoredMessage, reader: Reader, isDamaged: boolean): StoredMessage {
-  const isLeft = reader === 'grpc' || (!isDamaged && compressionOf(message.body) !== 'gzip');
-  return isLeft ? message : unmarked(message);
 }
 
 /**

@@ -2,7 +2,7 @@
  * Bodies are stored as their producers compressed them: clients of RocketMQ 4 as zlib, LZ4 or Zstandard, those of RocketMQ 5
  * as gzip. A few bytes can take long to expand, so a broker does it on a thread of its own (node/broker/expander.ts).
  */
-import { gunzipSync, gzipSync, inflateSync } from 'node:zlib';
+import { createInflate, gunzipSync, gzipSync, inflateSync } from 'node:zlib';
 import { unreachable } from '../../base/assert.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
@@ -18,6 +18,9 @@ import { expandZstdFrames, ZSTD_MAGIC } from './zstd-frame.ts';
 
 /** Twice what official clients send: text that compresses well may be larger than a stored body. */
 export const EXPANDED_SIZE_BYTES_MAX = 8 * MIB;
+
+/** A zlib body that is too large to expand is still verified, up to this size: about a second of CPU time. */
+export const VERIFIED_SIZE_BYTES_MAX = 256 * MIB;
 
 const GZIP_MAGIC = [0x1f, 0x8b] as const;
 
@@ -95,6 +98,21 @@ function inflateStreams(body: Uint8Array, sizeBytesMax: number): Uint8Array | 'b
     rest = rest.subarray(engine.bytesWritten);
   }
   return concatBytes(parts);
+}
+
+/** Expands the first stream, which is all that clients read, on zlib's own threads, and keeps none of it. */
+export async function verifyZlib(body: Uint8Array): Promise<'valid' | 'damaged' | 'beyondLimit'> {
+  let sizeBytes = 0;
+  try {
+    for await (const part of createInflate({ chunkSize: MIB }).end(body)) {
+      sizeBytes += part.length;
+      if (sizeBytes > VERIFIED_SIZE_BYTES_MAX) return 'beyondLimit';
+    }
+    return 'valid';
+  } catch (error) {
+    if (error instanceof Error && 'code' in error) return 'damaged';
+    throw error;
+  }
 }
 
 /** The compressed bodies of one answer. */

@@ -207,7 +207,11 @@ export const clientSeen = defineRequest('clientSeen', 21, {
 /** The client is gone: the messages that it holds under auto-renew become visible soon. */
 export const clientGone = defineRequest('clientGone', 22, {
   needs: 'operator',
-  fields: { clientId: field(1, text) },
+  fields: {
+    clientId: field(1, text),
+    /** The user that says so. It cannot end another user's client. */
+    userName: field(2, optional(text)),
+  },
   answer: noted,
   routeBy: 'askedGroup',
 });
@@ -222,6 +226,8 @@ export const connectionLost = defineRequest('connectionLost', 2041, {
     handle: field(2, text),
     /** A classic client is gone with its connection, since the next process may have the same id. */
     isGone: field(3, flag),
+    /** As in `clientGone`. */
+    userName: field(4, optional(text)),
   },
   answer: noted,
   routeBy: 'issuer',

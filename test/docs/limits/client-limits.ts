@@ -163,6 +163,11 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         `${size(compressed.EXPANDED_SIZE_BYTES_MAX)}; ${count(frames.FRAME_COUNT_MAX)} frames, except in gzip; a ZSTD window of ${size(zstd.WINDOW_BYTES_MAX)}; ${time(EXPANDING.bodyCpuMsMax)} of CPU`,
         'it [cannot be expanded](protocol/compression.md#a-body-that-cannot-be-expanded)',
       ],
+      [
+        'Expanded ZLIB body in a classic pull',
+        size(compressed.VERIFIED_SIZE_BYTES_MAX),
+        'it becomes a dead letter',
+      ],
       ['Bodies that wait to be expanded', size(EXPANDING.waitingSizeBytesMax), 'busy'],
     ],
   },

@@ -10,6 +10,7 @@ import {
 import { stampGroupNumber } from '../../../protocol/remoting/shown-offset.ts';
 import { ask, BrokerError } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits/queries.ts';
+import { isForeign, unmarked } from '../../common/readable-bodies.ts';
 import { asDelivered } from './delivered-properties.ts';
 import { type Environment, type Peer, within } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
@@ -37,7 +38,8 @@ export async function foundRecords(
   let sizeBytes = 0;
   for (const [at, message] of messages.entries()) {
     if (sizeBytes > FOUND.sizeBytesMax) break;
-    const readable = await environment.bodies.one(message, 'classic');
+    const form = await environment.bodies.one(message, 'classic');
+    const readable = isForeign(form, 'classic') ? unmarked(form) : form;
     const { storeHost } = home ?? readable;
     const record = asDelivered(
       encodePlacedRecord({ ...readable, storeHost }),

@@ -8,7 +8,7 @@
 import { assert } from '../../../base/assert.ts';
 import type { Holder } from '../../../base/shares.ts';
 import type { Timer } from '../../../io/clock.ts';
-import { FILTER_TYPE, LANGUAGE } from '../../../protocol/grpc-v2/enums.ts';
+import { ENCODING, FILTER_TYPE, LANGUAGE } from '../../../protocol/grpc-v2/enums.ts';
 import type { Settings, Status, TelemetryCommand } from '../../../protocol/grpc-v2/types.ts';
 import { consumes, type Needs, onGroup, onTopic } from '../../../protocol/security/access.ts';
 import { type DuplexCall, GRPC_STATUS } from '../../../rpc/http2/service.ts';
@@ -28,7 +28,7 @@ import {
 import { principalOf } from './credentials.ts';
 import type { Environment } from './environment.ts';
 import { SETTINGS_REPEAT_MS } from './limits.ts';
-import { isTooLargeFor } from './read-limit.ts';
+import { expandsItself, isTooLargeFor } from './read-limit.ts';
 import { storageName } from './resource-names.ts';
 import { CODE, codeOf, isRequestFault, OK, statusOf } from './status-codes.ts';
 
@@ -140,6 +140,10 @@ class TelemetryStream implements ClientStream {
     const { access } = this.#environment;
     if (!access.allows(this.#principal, [onTopic(topic, 'pub')], TELEMETRY)) return false;
     const { clientId, software } = this.#caller;
+    const { body, systemProperties } = transaction.message;
+    // Its checker would decide by wrong bytes. Another producer may be able to read them.
+    if (systemProperties?.bodyEncoding === ENCODING.gzip && !expandsItself(software, body))
+      return false;
     if (isTooLargeFor(software, transaction.message)) {
       const fields = { event: 'grpc.check_too_large', topic, clientId };
       this.#environment.logger.warn(

@@ -8,6 +8,7 @@
  */
 
 import { QueueOffset } from '../../../../base/units.ts';
+import { compressionOf } from '../../../../protocol/compression/compressed-body.ts';
 import { encodeMessageRecord } from '../../../../protocol/message/message-record.ts';
 import { numberedHandle, readNumberedHandle } from '../../../../protocol/message/named-handle.ts';
 import { storedMessageOf } from '../../../../protocol/message-contents.ts';
@@ -36,6 +37,7 @@ import { asDelivered } from '../delivered-properties.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';
 import { numberIn, objects, parsed, text } from '../json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
+import { becomesDeadLetter } from '../readable-records.ts';
 
 /** The message is in the topic itself, not in a retry topic. */
 const IS_NO_RETRY = 0;
@@ -84,17 +86,27 @@ export const popMessages: Handler = async ({ fields }, peer, environment) => {
   const [first] = messages;
   if (first === undefined) return { code: CODE.popNotFound };
   watchConnection(peer, environment, request.clientId, first.handle);
-  return answerOf(messages, invisibleMs, environment);
+  // The leader has expanded all other formats, unless the body is too large. Then it comes alone.
+  if (first.bodyEncoding !== 'gzip' || compressionOf(first.body) === 'zlib')
+    return answerOf(messages, invisibleMs, environment);
+  if (!becomesDeadLetter(group, topic, environment))
+    return answerOf([{ ...first, bodyEncoding: 'identity' }], invisibleMs, environment);
+  const { handle, messageId } = first;
+  const letter = { kind: 'deadLetter', group, topic, handle, messageId, isTooLarge: true } as const;
+  await ask(environment.gateway, letter, context);
+  return { code: CODE.popNotFound };
 };
 
 /** If the report is lost, the leader learns of the death from the client's silence. */
 function watchConnection(
-  { signal }: Peer,
+  { principal, signal }: Peer,
   { clock, nodeGateway }: Environment,
   clientId: string,
   handle: string,
 ): void {
-  reportOnClose(signal, { kind: 'connectionLost', clientId, handle, isGone: true }, (request) => {
+  const userName = principal?.kind === 'user' ? principal.name : undefined;
+  const lost = { kind: 'connectionLost', clientId, handle, isGone: true, userName } as const;
+  reportOnClose(signal, lost, (request) => {
     const deadlineAtMonotonicMs = clock.monotonicMs() + LIMITS.callMs;
     const context = { deadlineAtMonotonicMs, signal: new AbortController().signal };
     // Any other error is a bug, and ends the process.

@@ -16,12 +16,11 @@ import {
   type PullOutcome,
   type PullRequest,
 } from '../../../common/broker-api.ts';
-import { TOOLS_GROUP } from '../../../common/names.ts';
 import { type Answer, Refusal } from '../answer.ts';
 import { filterOf } from '../clients/heartbeat-body.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
-import { pulledRecords } from '../readable-records.ts';
+import { readablePull } from '../readable-records.ts';
 import { pullAsBroadcaster } from './broadcast-pulls.ts';
 import { memberField, putOffset } from './offsets.ts';
 
@@ -99,11 +98,8 @@ async function answerPull(
     const pulled = await (request.broadcaster === undefined
       ? ask(environment.gateway, request, context)
       : pullAsBroadcaster(request, peer, environment, context));
-    // Tools call a message consumed only if its store host is the master, from which they pull.
-    const shownHost = group === TOOLS_GROUP ? environment.storeHost : undefined;
-    const { records, restOffset } = await pulledRecords(pulled.records, environment, shownHost);
-    stampGroupNumber(records, pulled.groupNumber ?? 0);
-    const sent = { ...pulled, records, nextOffset: restOffset ?? pulled.nextOffset };
+    const sent = await readablePull(pulled, group, environment, context);
+    stampGroupNumber(sent.records, pulled.groupNumber ?? 0);
     const { gateway, members } = environment;
     members.pulls.answered(peer, request, sent);
     if (isLite) members.pulls.noteLiteAnswer(peer, request);

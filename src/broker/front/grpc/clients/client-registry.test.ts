@@ -104,6 +104,39 @@ test('threads of a Node process that have one client id are two senders', () => 
   deepEqual(sendersFor(LANGUAGE.python, 0), ['c', 'c']);
 });
 
+test('a Node client is a sender of its own on a connection that no stream vouches for', () => {
+  const { registry } = setUp();
+  const software = { ...CALLER.software, language: 'HTTP', grpcLibrary: 'grpc-node-js/1.14' };
+  const senders = (clientId = 'c') =>
+    ['h:1', 'h:2'].map((peer) => registry.senderOf({ ...CALLER, clientId, peer, software }));
+  deepEqual(senders(), ['c h:1', 'c h:2']);
+  const unique = 'c@0f8fad5b-d9cb-469f-a165-70867728950e';
+  deepEqual(senders(unique), [unique, unique]);
+  const [first, second] = [aStream('h:1'), aStream('h:2')];
+  registry.streamOpened('c', first);
+  deepEqual(senders(), ['c', 'c h:2']);
+  // Its only connection broke, and it retries before it has a new stream.
+  registry.settingsChanged('c', first, SETTINGS);
+  registry.streamClosed('c', first);
+  deepEqual(senders(), ['c', 'c']);
+  registry.streamOpened('c', first);
+  registry.streamOpened('c', second);
+  deepEqual(senders(), ['c h:1', 'c h:2']);
+});
+
+test("a user cannot end another user's client", async () => {
+  const { registry, requests } = setUp();
+  const stream = { ...aStream(), holder: { ...ALICE, name: 'alice' } };
+  registry.streamOpened('c', stream);
+  await settled();
+  registry.terminated('c', { ...BOB, name: 'bob' });
+  await settled();
+  equal(registry.clientCount, 1);
+  deepEqual(requests.at(-1), { kind: 'clientGone', clientId: 'c', userName: 'bob' });
+  registry.terminated('c', stream.holder);
+  equal(registry.clientCount, 0);
+});
+
 test('a Node client that connects again after its stream has ended is one sender', () => {
   const { registry } = setUp();
   const [first, second] = [aStream('10.0.0.1:1'), aStream('10.0.0.1:2')];

@@ -19,6 +19,7 @@ import { LANGUAGE } from '../../../../protocol/grpc-v2/enums.ts';
 import type { Settings, WireMessage } from '../../../../protocol/grpc-v2/types.ts';
 import type { BrokerRequest, ReceiveRequest } from '../../../common/broker-api.ts';
 import type { Caller } from '../caller.ts';
+import { isNodeClient } from '../dialing.ts';
 import {
   CLIENT_GONE_GRACE_MS,
   CLIENT_REPORT_INTERVAL_MS_MAX,
@@ -173,13 +174,16 @@ export class ClientRegistry {
    * several connections to a node.
    *
    * One Node client keeps a stream for every list of addresses that it has had (dialing.ts). To this node, that looks exactly
-   * like two threads with one list each, so it counts as shared too.
+   * like two threads with one list each, so it counts as shared too. So does a connection whose stream has not arrived.
    */
-  senderOf({ clientId, peer }: Caller): string {
+  senderOf({ clientId, peer, software }: Caller): string {
     const client = this.#clients.get(clientId);
-    if (client?.isShared !== true || client.settings === null) return clientId;
-    if (UUID_SUFFIX.test(clientId)) return clientId;
-    return languageOf(client.settings) === LANGUAGE.nodeJs ? `${clientId} ${peer}` : clientId;
+    const mayBeThread = isNodeClient(software)
+      ? client === undefined || !isOneThread(client, peer)
+      : client?.isShared === true &&
+        client.settings !== null &&
+        languageOf(client.settings) === LANGUAGE.nodeJs;
+    return mayBeThread && !UUID_SUFFIX.test(clientId) ? `${clientId} ${peer}` : clientId;
   }
 
   /** Notifies only lite consumers; other clients would fail on the command. @returns whether the client is connected here */
@@ -288,11 +292,11 @@ export class ClientRegistry {
     client.goneTimer = this.#clock.setTimer(CLIENT_GONE_GRACE_MS, () => this.#gone(client));
   }
 
-  /** The client announced its termination. Its open streams end on their own. */
+  /** The client announced its termination. Its open streams end on their own. Any user can name any client id. */
   terminated(clientId: string, caller: Holder): void {
     const client = this.#clients.get(clientId);
-    if (client !== undefined) this.#forget(client);
-    this.#report(client?.holder ?? caller, { kind: 'clientGone', clientId });
+    if (client !== undefined && client.holder.name === caller.name) this.#forget(client);
+    this.#report(caller, { kind: 'clientGone', clientId, userName: caller.name });
   }
 
   /** Ends all streams with OK, without reporting the clients as gone. */
@@ -360,7 +364,8 @@ export class ClientRegistry {
 
   #gone(client: Client): void {
     this.#forget(client);
-    this.#report(client.holder, { kind: 'clientGone', clientId: client.id });
+    const { holder, id: clientId } = client;
+    this.#report(holder, { kind: 'clientGone', clientId, userName: holder.name });
   }
 
   #forget(client: Client): void {
@@ -400,6 +405,12 @@ export class ClientRegistry {
     this.senders.sweep(nowMs);
     this.#sweepTimer = this.#clock.setTimer(CLIENT_SWEEP_MS, () => this.#sweep());
   }
+}
+
+/** Whether the streams show one thread with this id, on this connection or on one that has closed since. */
+function isOneThread({ isShared, settings, streams }: Client, peer: string): boolean {
+  if (isShared) return false;
+  return streams.size === 0 ? settings !== null : [...streams].some((each) => each.peer === peer);
 }
 
 function refuseIf(refusal: string | null): void {

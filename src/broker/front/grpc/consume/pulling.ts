@@ -17,16 +17,14 @@ import type {
   UpdateOffsetRequest,
   WireMessage,
 } from '../../../../protocol/grpc-v2/types.ts';
-import {
-  decodeMessageRecords,
-  type StoredMessage,
-} from '../../../../protocol/message/message-record.ts';
+import { decodeMessageRecords } from '../../../../protocol/message/message-record.ts';
 import { deliveredMessageOf } from '../../../../protocol/message-contents.ts';
 import type { RequestCall } from '../../../../rpc/http2/service.ts';
 import {
   type AnswerTo,
   ask,
   type CallContext,
+  type DeliveredMessage,
   type PullOutcome,
   type PullRequest,
 } from '../../../common/broker-api.ts';
@@ -42,6 +40,7 @@ import { storageName } from '../resource-names.ts';
 import { CODE, OK, StatusError } from '../status-codes.ts';
 import { admitted, serve, type UnaryResponse } from '../unary.ts';
 import { messageFilterOf } from './receiving.ts';
+import { readablePulled } from './unreadable.ts';
 
 /** Content of one element of the stream: exactly one field. */
 type PullMessageResponse =
@@ -86,10 +85,14 @@ async function answerPull(environment: Environment, call: PullCall): Promise<voi
     const pulled = await pull(own, call, caller, abort.signal);
     const topic = call.request.messageQueue?.topic ?? null;
     const stored = decodeMessageRecords(pulled.records);
-    const fitting = await environment.bodies.fit(stored, 'grpc');
+    // Pulled messages are not acknowledged individually, so they have no receipt handle.
+    const fitting = (await environment.bodies.fit(stored, 'grpc')).map((each) =>
+      deliveredMessageOf(each, { attempt: each.reconsumeTimes + 1, handle: '', invisibleMs: 0 }),
+    );
+    const readable = await readablePulled(environment, { caller, subscribed: topic }, fitting);
     rest = [
-      ...fitting.map((each) => ({ message: pulledMessageOf(each, topic, caller.namespace) })),
-      { nextOffset: stored[fitting.length]?.queueOffset ?? pulled.nextOffset },
+      ...readable.map((each) => ({ message: pulledMessageOf(each, topic, caller.namespace) })),
+      { nextOffset: stored[readable.length]?.queueOffset ?? pulled.nextOffset },
     ];
     return { status: STATUS_OF[pulled.outcome] };
   });
@@ -124,14 +127,12 @@ function pull(
   return ask(gateway, pulling, { deadlineAtMonotonicMs: clock.monotonicMs() + totalMs, signal });
 }
 
-/** Pulled messages are not acknowledged individually, so they have no receipt handle. */
 function pulledMessageOf(
-  stored: StoredMessage,
+  pulled: DeliveredMessage,
   topic: Resource | null,
   namespace: string,
 ): WireMessage {
-  const delivery = { attempt: stored.reconsumeTimes + 1, handle: '', invisibleMs: 0 };
-  const message = toWireMessage(deliveredMessageOf(stored, delivery), topic, namespace);
+  const message = toWireMessage(pulled, topic, namespace);
   const systemProperties = { ...message.systemProperties, receiptHandle: null };
   return { ...message, systemProperties } as WireMessage;
 }

@@ -12,10 +12,13 @@ import type { Environment } from '../environment.ts';
 import { expandsItself, isTooLargeFor, mayBeTooLarge } from '../read-limit.ts';
 import { CODE, StatusError } from '../status-codes.ts';
 
-interface AnsweredPoll {
+interface Consumer {
   readonly caller: Caller;
-  readonly request: ReceiveRequest;
   readonly subscribed: Resource | null;
+}
+
+interface AnsweredPoll extends Consumer {
+  readonly request: ReceiveRequest;
 }
 
 const FLAWS = {
@@ -44,14 +47,47 @@ export async function readableMessages(
   const readable: DeliveredMessage[] = [];
   let refusal: StatusError | null = null;
   for (const message of messages) {
-    const isPlain = message.bodyEncoding !== 'gzip';
-    const form = isPlain ? message : await formOf(environment, poll.caller, message);
-    const outcome = typeof form === 'string' || fits(poll, form) ? form : 'tooLarge';
+    const isUsual = message.bodyEncoding !== 'gzip' && !mayBeTooLarge(message.body);
+    const outcome = isUsual ? message : await readableForm(environment, poll, message);
     if (typeof outcome === 'string') refusal = giveUp(environment, poll, message, outcome);
     else readable.push(outcome);
   }
   if (refusal !== null && readable.length === 0) throw refusal;
   return readable;
+}
+
+/**
+ * A pull has no dead letters: the program chooses its offsets.
+ * @returns the messages before the first that the client cannot read
+ * @throws StatusError if there are none
+ */
+export async function readablePulled(
+  environment: Environment,
+  consumer: Consumer,
+  messages: readonly DeliveredMessage[],
+): Promise<readonly DeliveredMessage[]> {
+  const readable: DeliveredMessage[] = [];
+  for (const message of messages) {
+    const form = await readableForm(environment, consumer, message);
+    if (typeof form !== 'string') readable.push(form);
+    else if (readable.length > 0) break;
+    else {
+      const { advice, code, what } = FLAWS[form];
+      const skip = `To skip it, pull from offset ${message.queueOffset + 1}.`;
+      throw new StatusError(code, `Message ${message.messageId} ${what}.${advice} ${skip}`);
+    }
+  }
+  return readable;
+}
+
+async function readableForm(
+  environment: Environment,
+  consumer: Consumer,
+  message: DeliveredMessage,
+): Promise<DeliveredMessage | Flaw> {
+  const isPlain = message.bodyEncoding !== 'gzip';
+  const form = isPlain ? message : await formOf(environment, consumer.caller, message);
+  return typeof form === 'string' || fits(consumer, form) ? form : 'tooLarge';
 }
 
 /** The leader leaves a body compressed only if it is large, or cannot be expanded. */
@@ -67,7 +103,7 @@ async function formOf(
   return body === undefined ? 'tooLarge' : { ...message, body, bodyEncoding: 'identity' };
 }
 
-function fits({ caller, subscribed }: AnsweredPoll, message: DeliveredMessage): boolean {
+function fits({ caller, subscribed }: Consumer, message: DeliveredMessage): boolean {
   if (!mayBeTooLarge(message.body)) return true;
   return !isTooLargeFor(caller.software, toWireMessage(message, subscribed, caller.namespace));
 }

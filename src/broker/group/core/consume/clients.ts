@@ -7,7 +7,12 @@ import { FairCache } from '../../../../base/fair-cache.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import { AUTO_RENEW, CLIENTS_MAX } from '../../../common/limits/consume.ts';
 
+/** The first ones are kept, so later ones cannot displace the real one. */
+const USERS_PER_CLIENT_MAX = 4;
+
 interface Sign {
+  /** The users that have named this id and not said that it is gone. Client ids are not authenticated. */
+  readonly users?: readonly string[] | undefined;
   /** Monotonic time of the client's last sign of life; null: none in this leadership. */
   readonly heardAtMs: number | null;
   readonly isGone: boolean;
@@ -39,7 +44,11 @@ export class ClientTable {
 
   /** @param userName omitted: the client is anonymous, or its user is not known here */
   seen(clientId: string, userName?: string): void {
-    this.#signs.set(clientId, { heardAtMs: this.#clock.monotonicMs(), isGone: false }, userName);
+    let users = this.#signs.get(clientId)?.users;
+    if (userName !== undefined && users?.includes(userName) !== true)
+      users = [...(users ?? []), userName].slice(0, USERS_PER_CLIENT_MAX);
+    const sign = { users, heardAtMs: this.#clock.monotonicMs(), isGone: false };
+    this.#signs.set(clientId, sign, userName);
   }
 
   /** Records that the client is not a lite consumer. */
@@ -51,9 +60,17 @@ export class ClientTable {
     return this.#ordinary.get(clientId) === true;
   }
 
-  /** Marks the client as dead, unlike one that a new leader has not heard from yet. */
-  gone(clientId: string): void {
-    this.#signs.set(clientId, { heardAtMs: this.heardAtMsOf(clientId), isGone: true });
+  /**
+   * Marks the client as dead, unlike one that a new leader has not heard from yet.
+   * @returns false if another user still has a client with this id
+   */
+  gone(clientId: string, userName?: string): boolean {
+    const sign = this.#signs.get(clientId);
+    const users = sign?.users?.filter((each) => each !== userName) ?? [];
+    const isKept = sign !== undefined && userName !== undefined && users.length > 0;
+    const heardAtMs = sign?.heardAtMs ?? null;
+    this.#signs.set(clientId, isKept ? { ...sign, users } : { heardAtMs, isGone: true });
+    return !isKept;
   }
 
   disconnected(clientId: string): void {

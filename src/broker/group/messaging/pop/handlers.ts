@@ -37,8 +37,8 @@ export function consumeHandlers(
     receiving.onAcknowledged(group, topic),
   );
   const hiding = new ChangeInvisible(context, deadLetterMover);
-  const noteGone = (clientId: string): void => {
-    clients.gone(clientId);
+  const noteGone = (clientId: string, userName?: string): void => {
+    if (!clients.gone(clientId, userName)) return;
     receiving.trials.forget(clientId);
     renewer.release(clientId);
   };
@@ -70,13 +70,13 @@ export function consumeHandlers(
       clients.seen(checkedClientId(clientId), userName);
       return { kind: 'noted' };
     }),
-    clientGone: decided(({ clientId }) => {
-      noteGone(checkedClientId(clientId));
+    clientGone: decided(({ clientId, userName }) => {
+      noteGone(checkedClientId(clientId), userName);
       return { kind: 'noted' };
     }),
-    connectionLost: decided(({ clientId, isGone }) => {
+    connectionLost: decided(({ clientId, isGone, userName }) => {
       clients.disconnected(checkedClientId(clientId));
-      if (isGone) noteGone(clientId);
+      if (isGone) noteGone(clientId, userName);
       return { kind: 'noted' };
     }),
   };
