@@ -12,7 +12,7 @@ x-broker: &broker
   # Process 1 would ignore a SIGTERM that comes while Node.js is still loading.
   init: true
   # Longer than stop-grace-seconds.
-  stop_grace_period: 30s
+  stop_grace_period: 60s
   depends_on: [namesrv-1, namesrv-2]
   environment: &settings
     MQ_RAFT_NAMESRV: namesrv-1:9876,namesrv-2:9876

@@ -279,7 +279,7 @@ const table = {
       .max(STOP_GRACE_SECONDS_MAX, `must be at most ${STOP_GRACE_SECONDS_MAX}`)
       .nullable(),
     standard: null,
-    standardText: `${STOP_GRACE_SECONDS_DEFAULT}; 0 with \`supervised\``,
+    standardText: `${STOP_GRACE_SECONDS_DEFAULT}, or 35 while classic producers are connected; 0 with \`supervised\``,
     help: 'how long a stopping node waits for its clients to move',
     more: "The node first transfers leadership and leaves the routes. It stops early if it has no clients, was drained, or gets a second signal. 0 stops immediately without a transfer. The supervisor's stop timeout must be longer than this.",
     example: '30',

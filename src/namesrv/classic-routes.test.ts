@@ -239,3 +239,23 @@ test('the trace topic has a route before it exists, and then only where it does'
   deepEqual(queuesWith('pay', 'log'), ['broker-a 1', 'broker-b 1']);
   deepEqual(queuesWith(topic, 'log'), ['broker-b 8']);
 });
+
+for (const [name, terms, leaving, wanted] of [
+  ['a leaving leader is not the master', [3, 3, 3], ['n1'], ['n2', 'n3']],
+  ['a leaving follower is not the relay', [3, 3, 3], ['n2'], ['n1', 'n3']],
+  ['the master is the relay if its only follower leaves', [3, 3], ['n2'], ['n1', 'n1']],
+  ['or if the other has missed an election', [3, 3, 2], ['n2'], ['n1', 'n1']],
+  ['a leaving node is better than none', [3], ['n1'], ['n1']],
+] as const) {
+  test(name, () => {
+    const nodes = terms.map((term, at) => {
+      const node = registration(`n${at + 1}`, term, { claimsLeadership: at === 0 });
+      const isLeaving = leaving.some((nodeId) => nodeId === node.nodeId);
+      return { ...node, classic: { ...node.classic!, isLeaving } };
+    });
+    deepEqual(
+      route(routesOf(...nodes), 'pay').brokerDatas.map(({ brokerAddrs }) => brokerAddrs[0]),
+      wanted.map((nodeId) => `${nodeId}:10911`),
+    );
+  });
+}

@@ -9,6 +9,8 @@
  * A client retries within the list of queues that it shows to the application, so with the relay name that list has
  * each queue twice. The operator can turn the relay name off.
  *
+ * A node that is leaving is neither master nor relay while another remains, because a send with a selector is not retried.
+ *
  * A fixed topic has all its queues under the name of its home. When that group retires, the name stays as an alias of
  * its successor's nodes, and the group itself leaves the routes. Each other broker group that owns one of the queues
  * adds a relay name, or two nodes would take all sends. A name cannot have only that group's queues, because clients
@@ -51,7 +53,7 @@ interface TopicShape {
 interface ClassicGroup {
   readonly cluster: string;
   readonly name: string;
-  /** The master (or a substitute without a leader) first, then the relay. */
+  /** The master (or a substitute for a missing or leaving leader) first, and those that are leaving last. */
   readonly nodes: readonly ClassicNode[];
   /** The followers that have not missed a registration. */
   readonly punctual: readonly ClassicNode[];
@@ -207,6 +209,7 @@ function classicGroup({
     .filter((node): node is ClassicNode => node.classic !== undefined)
     .sort(
       (a, b) =>
+        Number(isLeaving(a)) - Number(isLeaving(b)) ||
         Number(b.nodeId === route.master) - Number(a.nodeId === route.master) ||
         b.term - a.term ||
         (silentMs.get(a.nodeId) ?? 0) - (silentMs.get(b.nodeId) ?? 0),
@@ -217,6 +220,10 @@ function classicGroup({
     .slice(1)
     .filter(({ nodeId }) => (silentMs.get(nodeId) ?? 0) <= PUNCTUAL_SILENCE_MS_MAX);
   return [{ cluster: clusterNameOf(route.cluster), name: route.group, nodes, punctual, newest }];
+}
+
+function isLeaving({ classic }: ClassicNode): boolean {
+  return classic.isLeaving === true;
 }
 
 function shapeOf(node: ClassicNode, topic: string): TopicShape | null {
@@ -240,9 +247,8 @@ function ownBroker(group: ClassicGroup, zone = ''): BrokerData {
 
 /** The relay ignores the zone: it must not fail with the master. A broker group of one node has none. */
 function relayOf(group: ClassicGroup): readonly BrokerData[] {
-  return group.nodes
-    .slice(1, 2)
-    .map((node) => brokerData(group, group.name + RELAY_SUFFIX, [node]));
+  if (group.nodes.length < 2) return [];
+  return [brokerData(group, group.name + RELAY_SUFFIX, [relayingNodeOf(group, [])])];
 }
 
 /** The relays of the other broker groups that own queues of a fixed topic. */
@@ -253,7 +259,7 @@ function ownerRelaysOf(
 ): readonly BrokerData[] {
   const home = homeOf(listing.newest, topic, 'homes');
   if (home === undefined) return [];
-  const named = listing.nodes.slice(0, 2);
+  const named = [...new Set([listing.nodes[0]!, relayingNodeOf(listing, [])])]; // a group has a node
   const relays: BrokerData[] = [];
   for (const owner of classicGroups(said)) {
     if (owner.isRetired || homeOf(owner.newest, topic, 'relayedHomes') !== home) continue;
@@ -266,13 +272,16 @@ function ownerRelaysOf(
 
 /**
  * Prefers a follower, because the leader is the busiest node. A send with a selector is not retried, so it takes the machine
- * with the fewest of the `named` nodes.
+ * with the fewest of the `named` nodes. Without a fit follower it is the master: a name that went away would move a
+ * selector's keys.
  */
 function relayingNodeOf({ nodes }: ClassicGroup, named: readonly ClassicNode[]): ClassicNode {
   const machineOfNode = ({ addresses }: ClassicNode) => machineOf(addresses.raft);
   const nameCountOf = (node: ClassicNode) =>
     named.filter((each) => machineOfNode(each) === machineOfNode(node)).length;
-  const followers = nodes.slice(1).filter(({ term }) => term === nodes[1]?.term);
+  const others = nodes.slice(1);
+  const lastTerm = Math.max(...others.map(({ term }) => term));
+  const followers = others.filter((node) => node.term === lastTerm && !isLeaving(node));
   return followers.sort((a, b) => nameCountOf(a) - nameCountOf(b))[0] ?? nodes[0]!; // a group has a node
 }
 

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { NodeId } from '../../src/base/units.ts';
 import type { BrokerGroups } from '../../src/broker/common/broker-groups.ts';
+import { isToldToLeave } from '../../src/broker/common/routable-nodes.ts';
 import { NodeSecurity } from '../../src/broker/front/access/node-security.ts';
 import { Admin } from '../../src/broker/group/admin/admin.ts';
 import type {
@@ -69,7 +70,7 @@ export const LAX: Omit<SecurityReport, 'required'> = {
 };
 /** A node without clients. */
 function departureOf(replica: Replica): Departure {
-  const isLeaving = replica.state.admin.drained.includes(replica.status().nodeId);
+  const isLeaving = isToldToLeave(replica.state.admin, replica.status().nodeId);
   return { state: isLeaving ? 'left' : 'serving', userCount: 0 };
 }
 const TASKS: NodeTasks = {

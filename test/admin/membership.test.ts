@@ -3,7 +3,9 @@
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { LogIndex, type NodeId } from '../../src/base/units.ts';
+import { isToldToLeave } from '../../src/broker/common/routable-nodes.ts';
 import { TOKEN_LIFETIME_MS } from '../../src/broker/group/admin/limits.ts';
+import { LEVEL_OF } from '../../src/protocol/level-of.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
 import { PAUSE_FLAGS } from '../../src/store/state/tables/admin/admin-table.ts';
 import { AdminGroup, addressOf, n } from './admin-group.ts';
@@ -612,5 +614,29 @@ test('no node can be named like the flag of a pause', async () => {
   const admins = await AdminGroup.started();
   const reply = await admins.call({ kind: 'undrain', nodeId: PAUSE_FLAGS.deletion });
   match(JSON.stringify(reply), /is a reserved name/);
+  await admins.stopAll();
+});
+
+test('a live member is removed once its clients are elsewhere, and the plan names those that keep it', async () => {
+  const admins = await AdminGroup.started();
+  await admins.change({ kind: 'finalizeFeatures', level: LEVEL_OF.keptRoutes });
+  const leader = await admins.group.leader();
+  const [nodeId, other] = admins.group.nodeIds.filter((id) => id !== leader.nodeId);
+  const removal = { kind: 'remove', nodeIds: [nodeId!] } as const;
+  const allow = ['evenVoters', 'belowThree', 'lessTolerance'] as const;
+  const leaving = () =>
+    admins.group.nodeIds.filter((id) => isToldToLeave(leader.replica.state.admin, id));
+  const routeKeepers = { clientIds: ['shop@1'] };
+  admins.facts.set(other!, { departure: { state: 'serving', userCount: 0, routeKeepers } });
+  const planned = await admins.ask(removal, { allow, dryRun: true });
+  ok(planned.kind === 'planned');
+  match(planned.checks.find(({ id }) => id === 'keptRoutes')?.observed ?? '', /: shop@1$/);
+  admins.facts.set(nodeId!, { departure: { state: 'leaving', userCount: 1 } });
+  const { phase, state } = await admins.change(removal, { allow });
+  deepEqual([state, phase, leaving()], ['pending', 'leave', [nodeId]]);
+  await admins.change({ kind: 'unlock' });
+  deepEqual([leaving(), (await votersOf(admins)).length], [[], 3]);
+  admins.facts.delete(nodeId!);
+  equal((await admins.change(removal, { allow })).state, 'done');
   await admins.stopAll();
 });

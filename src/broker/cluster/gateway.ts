@@ -19,6 +19,7 @@ import {
 import { LeadershipLost } from '../common/leadership-lost.ts';
 import { GATEWAY_LIMITS } from '../common/limits/cluster.ts';
 import { logEndOf } from '../common/log-ends.ts';
+import { isToldToLeave } from '../common/routable-nodes.ts';
 import { asBrokerError } from './gateway-errors.ts';
 import { LeaderCalls, type LeaderCallsOptions } from './leader-calls.ts';
 import { liveNodesOf } from './live-nodes.ts';
@@ -81,7 +82,7 @@ class GroupGateway implements Gateway {
         const isLeaving = isStale || this.local.isLeaving();
         return liveNodesOf(replica, { grpcAddress: ownAddresses.grpc, isLeaving }, staleNodeIds);
       },
-      isLeaving: () => this.#isStopping || replica.state.admin.drained.includes(ownId),
+      isLeaving: () => this.#isStopping || isToldToLeave(replica.state.admin, ownId),
       hasLeader: () => replica.leader() !== null,
       settings: (topic) => options.broker.settings.all(topic),
     };

@@ -4,6 +4,7 @@ import { servesClients } from '../../raft/standbys.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { servingPeersOf } from '../../replica/replica-status.ts';
 import type { LiveNode } from '../common/broker-api.ts';
+import { isToldToLeave } from '../common/routable-nodes.ts';
 
 /**
  * A standby names itself only if it reaches no other node that serves, since clients reject an empty route.
@@ -18,7 +19,7 @@ export function liveNodesOf(
   const { nodeId: self, membership } = status;
   const others = servingPeersOf(status).flatMap(({ nodeId, isReachable, addresses }) => {
     if (!isReachable || addresses === null || nodeId === self) return [];
-    const isLeaving = replica.state.admin.drained.includes(nodeId) || staleNodeIds.includes(nodeId);
+    const isLeaving = isToldToLeave(replica.state.admin, nodeId) || staleNodeIds.includes(nodeId);
     return [{ nodeId, grpcAddress: addresses.grpc, isLeaving }];
   });
   const isNamed = servesClients(membership.membership, self);

@@ -74,6 +74,7 @@ class MemoryReplica {
       state: {
         topics: () => this.topics.map((topic) => ({ topic })),
         appliedIndex: this.appliedIndex,
+        admin: { drained: [], lock: null },
       },
       leadership: () => this.leads,
       awaitsMigration: () => false,

@@ -1,6 +1,6 @@
 /**
  * Registers this node, its role and its topics with every name server: at start,
- * every 30 s, at once when role, term or topics change, when the connection ends, and again within a second
+ * every 30 s, at once when role, term or topics change or the node is told to leave, when the connection ends, and again within a second
  * while a name server does not answer.
  *
  * Invariants: one call at a time per name server, so that registrations arrive in order; each is
@@ -27,6 +27,7 @@ import {
 import type { NameConflict } from '../../protocol/requests/status.ts';
 import { servesClients } from '../../raft/standbys.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
+import { isToldToLeave } from '../common/routable-nodes.ts';
 import { classicListing } from './classic-listing.ts';
 
 /** RocketMQ's interval; four missed ones expire a node. */
@@ -127,7 +128,12 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   replica.onRoleChange(tellAll);
   replica.onLeadership(tellAll);
   options.freshness?.onStaleChange(tellAll);
+  let wasLeaving = isLeaving(replica);
   replica.onApplied((entry, results) => {
+    if (results.some(({ kind }) => kind === 'adminApplied')) {
+      if (wasLeaving !== isLeaving(replica)) tellAll();
+      wasLeaving = isLeaving(replica);
+    }
     if (entry.type === 'config' || results.some(({ kind }) => GROUP_RESULTS.includes(kind)))
       tellAll();
     if (results.some(({ kind }) => TOPIC_RESULTS.includes(kind))) {
@@ -156,6 +162,10 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
       return closing;
     },
   };
+}
+
+function isLeaving(replica: RegistrationOptions['replica']): boolean {
+  return isToldToLeave(replica.state.admin, replica.status().nodeId);
 }
 
 function isUnlisted(replica: RegistrationOptions['replica']): boolean {
@@ -404,6 +414,7 @@ class Link {
         classic: {
           ...classic,
           createsTopics: this.#options.createsTopics?.() === true && !isWaiting,
+          ...(isLeaving(replica) && { isLeaving: true }),
           ...classicListing(replica.state, said.group, topics),
         },
       }),

@@ -6,8 +6,18 @@ import type { NodeId } from '../../base/units.ts';
 
 export interface Routable {
   readonly nodeId: NodeId;
-  /** Drained, stopping, or too far behind to authorize. */
+  /** Drained, being removed, stopping, or too far behind to authorize. */
   readonly isLeaving: boolean;
+}
+
+/** Drained, or being removed. A removal is read from the action of its lock, so an abandoned one leaves nothing to undo. */
+export function isToldToLeave(
+  admin: { readonly drained: readonly NodeId[]; readonly lock: { readonly action: string } | null },
+  nodeId: NodeId,
+): boolean {
+  if (admin.drained.includes(nodeId)) return true;
+  const [verb, ...names] = admin.lock?.action.split(' ') ?? [];
+  return verb === 'remove' ? names.includes(nodeId) : verb === 'replace' && names[0] === nodeId;
 }
 
 /**

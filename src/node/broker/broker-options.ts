@@ -8,7 +8,6 @@ import {
   type BrokerValues,
   type RemotingAddresses,
   remotingAddresses,
-  STOP_GRACE_SECONDS_DEFAULT,
 } from '../../config/broker-settings.ts';
 import { ownSettingsOf } from '../../config/cluster-settings.ts';
 import type { Origin } from '../../config/resolve-settings.ts';
@@ -16,6 +15,7 @@ import type { OwnSettings } from '../../protocol/cluster-settings.ts';
 import { type Location, locationOf } from '../../protocol/requests/sites.ts';
 import type { ScrubLimits } from '../../store/log/scrub/scrubber.ts';
 import { type TlsOptions, tlsOptionsOf } from '../process/node-tls.ts';
+import { type StopGrace, stopGraceOf } from './hand-over.ts';
 
 export interface AccessOptions {
   readonly mode: BrokerValues['access-mode'];
@@ -83,7 +83,7 @@ export interface AskedOptions {
   readonly scrubPeriodHours: number;
   readonly cachesAllWrites: boolean;
   /** How long a stopping node waits for its clients to move. */
-  readonly stopGraceSeconds: number;
+  readonly stopGrace: StopGrace;
   /** The leader raises the group's feature level up to this; null: to the highest that all members support. */
   readonly featureLevelMax: number | null;
   readonly tls: TlsOptions;
@@ -120,8 +120,7 @@ export function brokerOptionsOf(
     scrubRateBytes: values['scrub-rate-bytes'],
     scrubPeriodHours: values['scrub-period-hours'],
     cachesAllWrites: values['cache-all-writes'],
-    stopGraceSeconds:
-      values['stop-grace-seconds'] ?? (values.supervised ? 0 : STOP_GRACE_SECONDS_DEFAULT),
+    stopGrace: stopGraceOf(values['stop-grace-seconds'] ?? (values.supervised ? 0 : null)),
     featureLevelMax: values['feature-level'] === 'auto' ? null : values['feature-level'],
     tls: tlsOptionsOf(values),
     access: {

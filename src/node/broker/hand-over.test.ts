@@ -3,24 +3,32 @@ import { test } from 'node:test';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
 import { NodeId } from '../../base/units.ts';
 import { withDefaults } from '../../protocol/cluster-settings.ts';
-import { handOver } from './hand-over.ts';
+import { handOver, stopGraceOf } from './hand-over.ts';
 
 const GRACE_MS = 10_000;
 
-function setUp({ isDrained = false, graceMs = GRACE_MS, userCount = 1 } = {}) {
+function setUp({
+  isDrained = false,
+  seconds = null as number | null,
+  userCount = 1,
+  sentAtMs = [] as number[],
+  nodeIds = ['n1', 'n2'],
+} = {}) {
   const clock = new ManualClock();
   const steps: string[] = [];
   const node = { userCount, isOver: false };
   void handOver({
     clock,
-    graceMs,
+    ...stopGraceOf(seconds),
+    remoting: { use: () => ({ clientCount: 0, sentAtMs }) },
     admin: { stepAside: async () => void steps.push('steps aside') },
     gateway: {
       beginStopping: () => void steps.push('leaves the routes'),
       local: {
         topic: () => null,
         group: () => null,
-        liveNodes: () => [{ nodeId: NodeId('n1'), grpcAddress: 'a:1', isLeaving: isDrained }],
+        liveNodes: () =>
+          nodeIds.map((id) => ({ nodeId: NodeId(id), grpcAddress: 'a:1', isLeaving: false })),
         isLeaving: () => isDrained,
         hasLeader: () => true,
         settings: () => withDefaults({}),
@@ -52,10 +60,24 @@ test('it stays no longer than its grace', async () => {
   equal(node.isOver, true);
 });
 
+for (const [name, options, stayMs] of [
+  ['until their routes are new', {}, 35_000],
+  ['no longer than a grace that is set', { seconds: 5 }, 5_000],
+  ['only while they send, if there is no other node', { nodeIds: ['n1'], userCount: 1 }, GRACE_MS],
+] satisfies [string, Parameters<typeof setUp>[0], number][]) {
+  test(`it stays for classic producers ${name}`, async () => {
+    const { clock, node } = setUp({ userCount: 0, sentAtMs: [0], ...options });
+    await clock.advanceSettling(stayMs - 1);
+    equal(node.isOver, false);
+    await clock.advanceSettling(100);
+    equal(node.isOver, true);
+  });
+}
+
 for (const [name, options, steps] of [
   ['without clients', { userCount: 0 }, ['leaves the routes', 'steps aside']],
   ['once it was drained', { isDrained: true }, ['leaves the routes', 'steps aside']],
-  ['without a grace, and then nothing is handed over', { graceMs: 0 }, ['leaves the routes']],
+  ['without a grace, and then nothing is handed over', { seconds: 0 }, ['leaves the routes']],
 ] as const) {
   test(`it goes at once ${name}`, async () => {
     const scene = setUp(options);

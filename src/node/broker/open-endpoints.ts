@@ -23,5 +23,7 @@ export async function openEndpoints(
   if (fd !== null) logger.info({ event: 'grpc.inherited', fd }, 'Serving an inherited socket');
   const inherited = fd === null ? null : inheritSocket(fd);
   const messaging = await startMessagingEndpoint({ ...both, ...grpc, inherited });
-  return { messaging, remoting: await openRemotingPort(options, { ...both, ...classic }) };
+  const remoting = await openRemotingPort(options, { ...both, ...classic });
+  const departure = () => messaging.departure(remoting?.use);
+  return { messaging: { ...messaging, departure }, remoting };
 }

@@ -1,7 +1,6 @@
 /** Gives the node (assemble-node.ts) its sockets and files, opens the listeners, and stops them from the top down. */
 
 import { randomBytes } from 'node:crypto';
-import { SECOND_MS } from '../../base/durations.ts';
 import { FatalError } from '../../base/errors.ts';
 import {
   connectOtherGroup,
@@ -115,8 +114,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     stop: async () => {
       isStopping = true;
       await registration.close();
-      const graceMs = options.stopGraceSeconds * SECOND_MS;
-      await handOver({ admin, gateway: linked, messaging, clock, graceMs });
+      await handOver({ admin, gateway: linked, messaging, remoting, clock, ...options.stopGrace });
       await Promise.all([messaging.close(), remoting?.close()]);
       await node.close();
       raftServer.forceShutdown();

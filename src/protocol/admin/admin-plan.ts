@@ -105,6 +105,8 @@ export const CHECK_IDS = [
   'nobodyUnderRepair',
   /** The departing nodes do not have the only good copy of any entry. */
   'soleCopy',
+  /** Names the producers that would keep a removed node in their routes. It never refuses a change. */
+  'keptRoutes',
   /** No zone holds a majority. This check never refuses a change, and runs only where a zone is set. */
   'zoneSpread',
   'featureLevel',

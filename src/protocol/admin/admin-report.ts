@@ -113,6 +113,8 @@ const departure = {
   state: field(1, word(DEPARTURE_STATES)),
   /** Recent clients that may not know another node. */
   userCount: field(2, u32),
+  /** Some of the connected producers that never renew their routes. */
+  routeKeepers: field(3, optional(message({ clientIds: field(1, listOf(text)) }))),
 };
 
 const knownNameServer = {

@@ -153,6 +153,8 @@ const classicPort = wireMessage({
   zone: field(9, optional(text)),
   /** The homes of fixed topics that another broker group lists, and of which this one owns a queue. */
   relayedHomes: field(10, homeList),
+  /** The node is drained or being removed, so sends should go elsewhere. */
+  isLeaving: field(11, optional(flag)),
 }).checked(({ address, homes = [], relayedHomes = [], zone = '' }) => {
   requireLength(zone, 'zone', 0);
   requireLength(address, 'classic address', 1);

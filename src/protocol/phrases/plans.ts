@@ -61,6 +61,10 @@ export const PLANS = {
   allows: 'allows {allowance}',
   atAddress: 'at {raftAddress}',
   alreadySo: '{action}: already so',
+  routesKept: 'restart the Node.js producers, which keep {nodeIds} in their routes: {clientIds}',
+  needsRenewedRoutes: 'producers that renew their routes',
+  restartRouteKeepers:
+    'restart them after this change: an ordered send fails when all nodes of its old entry are gone',
   drainedAndLeft: '{nodeId} will not lead until it is undrained, and <clients>',
   drainedAwaitingRoutes: '{nodeId} no longer leads; its clients renew their routes within 35 s',
   drainedInUse: '{nodeId} no longer leads; <clients>, routes are renewed every 30 s',

@@ -19,7 +19,8 @@ import type { LoadProducer } from './official-client.ts';
 import type { TestCluster } from './test-cluster.ts';
 
 const CALL_MS = 15_000;
-const WAIT_MS = 60_000;
+/** A removal first waits up to a minute for the node's clients. */
+const WAIT_MS = 120_000;
 const POLL_MS = 200;
 
 export class Operator {
@@ -109,7 +110,11 @@ export class Operator {
   }
 
   /** To the end, with the new process started in the middle. */
-  async replace(oldNodeId: string, newNodeId: string, isPlanned: boolean): Promise<void> {
+  async replace(
+    oldNodeId: string,
+    newNodeId: string,
+    isPlanned: boolean,
+  ): Promise<ChangedResponse> {
     const { raft } = await this.#cluster.addNode(newNodeId);
     const wish = {
       kind: 'replace',
@@ -123,7 +128,7 @@ export class Operator {
     equal(begun.phase, 'join');
     ok(begun.ticket !== null);
     await this.join(begun.ticket);
-    await this.change(wish, options);
+    return this.change(wish, options);
   }
 }
 

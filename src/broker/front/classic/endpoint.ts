@@ -27,6 +27,7 @@ import { ReadableBodies } from '../../common/readable-bodies.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';
 import type { EndpointLogger } from '../endpoint-logger.ts';
 import { normalizedPeer, parseHostPort } from '../grpc/addresses.ts';
+import type { ClassicUse } from '../grpc/clients/client-drain.ts';
 import type { QuotaGate } from '../quota-gate.ts';
 import type { Sessions } from '../sessions/sessions.ts';
 import { type Answer, answerOfError, busyRefusal, isWithheld, NoAnswer } from './answer.ts';
@@ -78,6 +79,7 @@ export interface RemotingEndpoint {
   /** `host:port` with the real port. */
   readonly address: string;
   readonly clientCount: number;
+  use(): ClassicUse;
   /** Ends polls, answers requests in progress, then closes the connections. Idempotent. */
   close(): Promise<void>;
 }
@@ -117,6 +119,7 @@ export async function startRemotingEndpoint(
     get clientCount() {
       return service.clientCount();
     },
+    use: service.use,
     close: () => {
       closed ??= new Promise((resolve) => {
         second?.close();
@@ -159,6 +162,7 @@ export function openRemotingService(options: RemotingEndpointOptions) {
   return {
     admit: (connection: Duplex): void => clients.admit(connection),
     clientCount: (): number => members.clientCount,
+    use: (): ClassicUse => ({ clientCount: members.clientCount, sentAtMs: clients.lastSends() }),
     close: (): void => {
       members.close();
       traffic.close();
@@ -198,7 +202,7 @@ class Clients {
   readonly #sendSlots = new SendSlots();
   readonly #dropped: DroppedRequests;
   #toldAtMs = Number.NEGATIVE_INFINITY;
-  readonly #open = new Map<FrameConnection, AbortController>();
+  readonly #open = new Map<Producer, AbortController>();
   readonly #port: FramePort;
   /** The connections of each address, oldest first. */
   readonly #arrivals = new SetMap<Producer>();
@@ -219,6 +223,10 @@ class Clients {
     if (seat.refusal === null) this.#take(stream, seat);
     else if (this.#refusedCount < REFUSED_MAX) this.#refuse(stream, seat, seat.refusal);
     else stream.destroy();
+  }
+
+  lastSends(): readonly number[] {
+    return [...this.#open.keys()].flatMap(({ sentAtMs }) => sentAtMs ?? []);
   }
 
   /** Closes the oldest connection of the address that has proved no user. Behind a load balancer, it would keep users out. */
@@ -288,7 +296,10 @@ class Clients {
     const connection: FrameConnection = new FrameConnection(stream, {
       answer: (request) => {
         if (request.code === REQUEST_CODE.unregisterClient) recipient.onUnregister();
-        if (isSend(request)) recipient.onSend();
+        if (isSend(request)) {
+          recipient.onSend();
+          producer.sentAtMs = this.#environment.clock.monotonicMs();
+        }
         const answer = this.#answer(dispatch, request, peer);
         return seat.refusal === null ? answer : answer.finally(dismiss);
       },
@@ -299,7 +310,7 @@ class Clients {
       refuse: (request, why, isServed) =>
         this.#answerOfError(busyRefusal(request, why, isServed), request, peer),
       onClose: () => {
-        this.#open.delete(connection);
+        this.#open.delete(producer);
         this.#arrivals.delete(address, producer);
         seat.leave();
         recipient.onClose();
@@ -311,7 +322,7 @@ class Clients {
     const producer = new Producer(connection, peer, recipient, (frame, handler) =>
       connection.handBack(frame, (request) => this.#answer(handler, request, peer)),
     );
-    this.#open.set(connection, polling);
+    this.#open.set(producer, polling);
     const address = seat.holder.user;
     this.#arrivals.add(address, producer);
     // TLS connections are sockets too.
@@ -322,11 +333,11 @@ class Clients {
     const { clock } = this.#environment;
     for (const polling of this.#open.values()) polling.abort();
     const untilMs = clock.monotonicMs() + LIMITS.closeGraceMs;
-    const isBusy = () => [...this.#open.keys()].some(({ openCount }) => openCount > 0);
+    const isBusy = () => [...this.#open.keys()].some(({ connection }) => connection.openCount > 0);
     while (isBusy() && clock.monotonicMs() < untilMs) {
       await new Promise<void>((resolve) => clock.setTimer(LIMITS.closePauseMs, resolve));
     }
-    for (const connection of [...this.#open.keys()]) connection.cut();
+    for (const { connection } of [...this.#open.keys()]) connection.cut();
   }
 
   #answer(handler: Handler, request: Frame, peer: Peer): Promise<FrameAnswer | null> {

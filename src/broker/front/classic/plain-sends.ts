@@ -53,6 +53,8 @@ export class Producer {
   readonly #added = new ByteBuilder();
   /** The client id for the producer group in the last call of {@link addedFor}. */
   clientId = '';
+  /** The arrival of the last send, on the monotonic clock; null before the first. */
+  sentAtMs: number | null = null;
   /** The sends that have succeeded in this turn, and the receipts of those that wait for one. */
   answeredCount = 0;
   readonly receipts: PlainReceipt[] = [];
@@ -192,6 +194,7 @@ export class PlainSends {
     const { count } = this.#messages;
     const { drafts, block, at: draftAt, id } = this.#messages.write(parts);
     const arrivedAtMs = this.#environment.clock.monotonicMs();
+    producer.sentAtMs = arrivedAtMs;
     const queueId = parts.queueId === ANY_QUEUE ? undefined : parts.queueId;
     const { clientId } = producer;
     const context: CallContext = {

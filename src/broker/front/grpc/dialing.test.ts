@@ -1,10 +1,12 @@
 import { deepEqual } from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { endpointsOf } from './addresses.ts';
-import { type ClientSoftware, endpointsWithSecond } from './dialing.ts';
+import { type ClientSoftware, endpointsWithOthers } from './dialing.ts';
 
 const OWN = '10.0.0.1:8081';
 const SECOND = '10.0.0.2:8081';
+
+const THIRD = '10.0.0.3:8081';
 
 const CLIENTS: readonly (readonly [software: string, hosts: readonly string[]])[] = [
   ['JAVA 5.0.5 grpc-java-netty/1.50.0', ['10.0.0.1', '10.0.0.2']],
@@ -13,7 +15,7 @@ const CLIENTS: readonly (readonly [software: string, hosts: readonly string[]])[
   ['GO 5.1.4 grpc-go/1.72.0 https', ['10.0.0.1', '10.0.0.2']],
   ['GO 5.2.0 grpc-go/1.72.0', ['10.0.0.1', '10.0.0.2']],
   ['GO 5.0.1-rc1 grpc-go/1.72.0', ['10.0.0.1']],
-  ['HTTP 1.0.8 grpc-node-js/1.14.7', ['ipv4:10.0.0.1', '10.0.0.2']],
+  ['HTTP 1.0.8 grpc-node-js/1.14.7', ['ipv4:10.0.0.1', '10.0.0.2', '10.0.0.3']],
   ['HTTP 1.0.9 grpc-node-js/1.14.7', ['10.0.0.1']],
   ['HTTP 1.0.8 curl/8', ['10.0.0.1']],
   ['HTTP  grpc-node-js/1.14.7', ['10.0.0.1']],
@@ -24,7 +26,7 @@ const CLIENTS: readonly (readonly [software: string, hosts: readonly string[]])[
 describe('an entry of a route', () => {
   for (const [software, hosts] of CLIENTS) {
     test(`has ${hosts.join(' and ')} for "${software}"`, () => {
-      deepEqual(hostsFor(software, OWN, SECOND), hosts);
+      deepEqual(hostsFor(software, OWN, SECOND, THIRD), hosts);
     });
   }
 
@@ -40,8 +42,9 @@ describe('an entry of a route', () => {
   }
 });
 
-function hostsFor(software: string, own: string, second: string): readonly string[] {
-  const endpoints = endpointsWithSecond(endpointsOf(own)!, endpointsOf(second)!, named(software));
+function hostsFor(software: string, own: string, ...others: string[]): readonly string[] {
+  const following = others.map((each) => endpointsOf(each)!);
+  const endpoints = endpointsWithOthers(endpointsOf(own)!, following, named(software));
   return endpoints.addresses.map(({ host }) => host);
 }
 

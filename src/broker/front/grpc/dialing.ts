@@ -36,25 +36,27 @@ const LISTING_GO_VERSION = /^5\.(1\.([4-9]|\d\d)|([2-9]|\d\d)\.)/;
  * Lists the node of the entry and one more. It must not list all nodes: Java connects to any address of a list, so all
  * entries could lead to the node that dies, and with them all attempts of a send. Each node is in the lists of two
  * entries, and a client makes three attempts.
+ *
+ * Node.js gets all nodes. It dials them in order, and its producer keeps an entry for good, also after a node's removal.
+ *
+ * @param others the nodes that follow this one
  */
-export function endpointsWithSecond(
+export function endpointsWithOthers(
   own: Endpoints,
-  second: Endpoints,
+  others: readonly Endpoints[],
   software: ClientSoftware,
 ): Endpoints {
-  const [first, next] = [own.addresses[0], second.addresses[0]];
+  const [first] = own.addresses;
+  const dialing = dialingOf(software);
   // A list cannot hold host names, and one scheme applies to all its addresses.
-  if (own.scheme !== ADDRESS_SCHEME.ipv4 || second.scheme !== own.scheme) return own;
-  if (first === undefined || next === undefined || isSame(first, next)) return own;
-  switch (dialingOf(software)) {
-    case 'one':
-      return own;
-    case 'list':
-      return { ...own, addresses: [first, next] };
-    case 'target':
-      // `a:1,b:2` is not a target for grpc-js, `ipv4:a:1,b:2` is.
-      return { ...own, addresses: [{ ...first, host: `ipv4:${first.host}` }, next] };
-  }
+  if (own.scheme !== ADDRESS_SCHEME.ipv4 || first === undefined || dialing === 'one') return own;
+  const listed = dialing === 'list' ? others.slice(0, 1) : others;
+  const more = listed.flatMap(({ addresses }) => addresses);
+  const isFit = listed.every(({ scheme }) => scheme === own.scheme);
+  if (!isFit || more.length === 0 || more.some((each) => isSame(first, each))) return own;
+  // `a:1,b:2` is not a target for grpc-js, `ipv4:a:1,b:2` is.
+  const head = dialing === 'target' ? { ...first, host: `ipv4:${first.host}` } : first;
+  return { ...own, addresses: [head, ...more] };
 }
 
 /** The official Node.js client calls its language HTTP. */

@@ -18,7 +18,7 @@ import type { QuotaGate } from '../quota-gate.ts';
 import type { Sessions } from '../sessions/sessions.ts';
 import { type HostPort, parseHostPort } from './addresses.ts';
 import { BackgroundCalls } from './clients/background-calls.ts';
-import { ClientDrain } from './clients/client-drain.ts';
+import { type ClassicUse, ClientDrain } from './clients/client-drain.ts';
 import { ClientRegistry } from './clients/client-registry.ts';
 import { grpcConsumers } from './clients/consumer-sessions.ts';
 import { HeldDeliveries } from './clients/held-deliveries.ts';
@@ -73,7 +73,7 @@ export interface MessagingEndpoint {
   /** Clients that this node knows, and their open telemetry streams. */
   clients(): { readonly clientCount: number; readonly streamCount: number };
   /** Whether clients still need this node, once it is drained or stopping. */
-  departure(): Departure;
+  departure(classicUse?: () => ClassicUse): Departure;
   /** Answers the calls in progress, and cuts those that outlast a grace period. Idempotent. */
   close(): Promise<void>;
 }
@@ -100,7 +100,11 @@ export async function startMessagingEndpoint(
   return {
     address,
     counts: counters,
-    departure: () => clientDrain.departure(),
+    departure: (classicUse) => {
+      const clientIds = clientDrain.routeKeepers();
+      const kept = clientIds.length > 0 && { routeKeepers: { clientIds } };
+      return { ...clientDrain.departure(classicUse), ...kept };
+    },
     clients: () => ({ clientCount: clients.clientCount, streamCount: clients.streamCount }),
     close: () => {
       listener.close();

@@ -75,6 +75,8 @@ export const LEAVE_LIMITS = {
   pollMs: 2_000,
   /** The longest wait for clients to leave. Those that remain are counted, and the operator decides. */
   leaveMsMax: 60_000,
+  /** The Node.js producers that a node names for the plan of a removal. */
+  namedCountMax: 20,
   /** Active clients tracked; beyond this, the oldest is evicted. */
   activeClientCountMax: LISTED_CLIENTS_MAX,
 } as const;

@@ -32,7 +32,11 @@ function setUp() {
   const node = { isLeaving: false };
   const taking = new ClientDrain({
     clock,
-    clients: { clientCount: settings.size, settingsOf: (id) => settings.get(id) ?? null },
+    clients: {
+      clientCount: settings.size,
+      *live() {},
+      settingsOf: (id) => settings.get(id) ?? null,
+    },
     isLeaving: () => node.isLeaving,
   });
   /** @returns whether it was taken in */
@@ -172,8 +176,23 @@ test('nobody is waited for longer than the bound, and nobody at all where there 
   deepEqual(taking.departure(), { state: 'left', userCount: 1 });
   const alone = new ClientDrain({
     clock,
-    clients: { clientCount: 0, settingsOf: () => null },
+    clients: { clientCount: 0, *live() {}, settingsOf: () => null },
     isLeaving: () => true,
   });
   equal(alone.departure().state, 'left');
+});
+
+test('classic clients get the time to renew their routes, and those that still send are counted', () => {
+  const clock = new ManualClock();
+  const clients = { clientCount: 0, *live() {}, settingsOf: () => null };
+  const drain = new ClientDrain({ clock, clients, isLeaving: () => true });
+  const departureWith = (clientCount: number, ...sentAtMs: number[]) =>
+    drain.departure(() => ({ clientCount, sentAtMs }));
+  const sentAtMs = clock.monotonicMs();
+  deepEqual(departureWith(0), { state: 'left', userCount: 0 });
+  deepEqual(departureWith(1), { state: 'leaving', userCount: 0 });
+  deepEqual(departureWith(0, sentAtMs), { state: 'leaving', userCount: 1 });
+  clock.advance(routesMs);
+  deepEqual(departureWith(1, sentAtMs), { state: 'left', userCount: 0 });
+  deepEqual(departureWith(1, clock.monotonicMs()), { state: 'leaving', userCount: 1 });
 });

@@ -1,5 +1,5 @@
 /**
- * Moves clients off a node that is drained or stopping, and counts those that still use it.
+ * Moves clients off a node that is drained or stopping, and counts those of both ports that still use it.
  *
  * Most clients refresh their routes every 30 s and leave when the node is no longer listed. The Node producer (1.0.8) never
  * does: it sends to the nodes of its first route and skips those where an attempt has failed. If it has skipped all others, it
@@ -29,9 +29,19 @@ interface Activity {
   turnedAwayAtMs: number;
 }
 
+/** The clients of the classic port. They cannot be moved, and leave with their next route. */
+export interface ClassicUse {
+  /** Those that have sent a heartbeat. */
+  readonly clientCount: number;
+  /** For each open connection that has sent a message: when it last did, on the monotonic clock. */
+  readonly sentAtMs: readonly number[];
+}
+
+const UNUSED: ClassicUse = { clientCount: 0, sentAtMs: [] };
+
 export interface ClientDrainOptions {
   readonly clock: Clock;
-  readonly clients: Pick<ClientRegistry, 'clientCount' | 'settingsOf'>;
+  readonly clients: Pick<ClientRegistry, 'clientCount' | 'live' | 'settingsOf'>;
   readonly isLeaving: () => boolean;
 }
 
@@ -88,13 +98,18 @@ export class ClientDrain {
     return this.#checkLeaving() ? Math.min(wantedMs, LEAVE_LIMITS.pollMs) : wantedMs;
   }
 
-  departure(): Departure {
+  /** @param classicUse asked only while this node is leaving */
+  departure(classicUse: () => ClassicUse = () => UNUSED): Departure {
     if (!this.#checkLeaving()) return { state: 'serving', userCount: 0 };
     const nowMs = this.#nowMs();
     const activities = [...this.#activities.values()];
-    const userCount = activities.filter((activity) => this.#isUsing(activity, nowMs)).length;
+    const { clientCount, sentAtMs } = classicUse();
+    const userCount =
+      activities.filter((activity) => this.#isUsing(activity, nowMs)).length +
+      sentAtMs.filter((atMs) => nowMs - atMs < LEAVE_LIMITS.quietMs).length;
     const leavingMs = nowMs - (this.#leavingSinceMs ?? nowMs);
-    const hasRoutesRenewed = leavingMs >= LEAVE_LIMITS.routesMs || !this.#hasClients(nowMs);
+    const hasClients = clientCount + sentAtMs.length > 0 || this.#hasClients(nowMs);
+    const hasRoutesRenewed = leavingMs >= LEAVE_LIMITS.routesMs || !hasClients;
     const isOver = (userCount === 0 && hasRoutesRenewed) || leavingMs >= LEAVE_LIMITS.leaveMsMax;
     return { state: isOver ? 'left' : 'leaving', userCount };
   }
@@ -125,6 +140,17 @@ export class ClientDrain {
       return nowMs - activity.turnedAwayAtMs < LEAVE_LIMITS.retriesMs;
     }
     return activity.openCount > 0 || nowMs - activity.usedAtMs < LEAVE_LIMITS.quietMs;
+  }
+
+  /** The first Node.js producers, and `...` if there are more. */
+  routeKeepers(): readonly string[] {
+    const clientIds: string[] = [];
+    for (const { clientId } of this.#options.clients.live()) {
+      if (!this.#isNodeProducer(clientId)) continue;
+      if (clientIds.length === LEAVE_LIMITS.namedCountMax) return [...clientIds, '...'];
+      clientIds.push(clientId);
+    }
+    return clientIds;
   }
 
   #isNodeProducer(clientId: string): boolean {

@@ -10,7 +10,6 @@
  * client that tries again at once nearly always stays in a group, which then recognises the message.
  */
 
-import type { NodeId } from '../../../../base/units.ts';
 import { PERMISSION } from '../../../../protocol/grpc-v2/enums.ts';
 import type {
   MessageQueue,
@@ -27,7 +26,7 @@ import { routableNodes } from '../../../common/routable-nodes.ts';
 import type { TopicView } from '../../../common/views.ts';
 import { endpointsOf } from '../addresses.ts';
 import type { Caller } from '../caller.ts';
-import { endpointsWithSecond } from '../dialing.ts';
+import { endpointsWithOthers } from '../dialing.ts';
 import type { Environment } from '../environment.ts';
 import { storageName } from '../resource-names.ts';
 import { CODE, OK, StatusError } from '../status-codes.ts';
@@ -248,20 +247,14 @@ function brokersFor(environment: Environment, route: Route, caller: Caller): Wir
     return endpoints === null ? [] : [{ ...node, endpoints }];
   });
   const nodes = routableNodes(known, nodeId);
-  return nodes.map((node) => {
-    const next = nodeAfter(node, nodes);
-    const endpoints = endpointsWithSecond(node.endpoints, next.endpoints, caller.software);
-    const suffix = endpoints === node.endpoints ? '' : `-${next.nodeId}`;
-    const name = `${route.brokerPrefix}${node.nodeId}${suffix}`;
-    return { name, id: MASTER_BROKER_ID, endpoints };
-  });
-}
-
-/** The next node by name, wrapping around, so that every node reports the same addresses for an entry. */
-function nodeAfter<Node extends { readonly nodeId: NodeId }>(
-  node: Node,
-  nodes: readonly Node[],
-): Node {
+  // In the order of their names, so that every node reports the same addresses for an entry.
   const byName = nodes.toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
-  return byName[(byName.indexOf(node) + 1) % byName.length] ?? node;
+  return nodes.map((node) => {
+    const at = byName.indexOf(node);
+    const ring = [...byName.slice(at), ...byName.slice(0, at)];
+    const others = ring.slice(1).map((each) => each.endpoints);
+    const endpoints = endpointsWithOthers(node.endpoints, others, caller.software);
+    const listed = ring.slice(0, endpoints.addresses.length).map((each) => each.nodeId);
+    return { name: route.brokerPrefix + listed.join('-'), id: MASTER_BROKER_ID, endpoints };
+  });
 }

@@ -28,6 +28,15 @@ export function alreadySo({ view, plan }: Decision, change: AdminChange): Change
   return changed('alreadySo', message, view, plan, []);
 }
 
+export function awaitingClients(
+  nodeId: NodeId,
+  departure: Departure,
+  { view, plan, checks }: Omit<Decision, 'words'>,
+): ChangedResponse {
+  const message = drainMessage(nodeId, departure);
+  return { ...changed('pending', message, view, plan, checks), phase: 'leave' };
+}
+
 /** @param departure null if the node is down */
 export function drainMessage(nodeId: NodeId, departure: Departure | null): Worded {
   const { state, userCount } = departure ?? { state: 'left', userCount: 0 };

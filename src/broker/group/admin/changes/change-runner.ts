@@ -42,7 +42,7 @@ import { stallCheck } from '../plan/site-checks.ts';
 import type { GroupObserver } from '../view/group-observer.ts';
 import type { GroupView } from '../view/group-view.ts';
 import { type AdminLog, detailsFrom, type Words } from './admin-log.ts';
-import { alreadySo, changed, type Decision, done, drainMessage } from './change-answers.ts';
+import { alreadySo, awaitingClients, type Decision, done, drainMessage } from './change-answers.ts';
 import { doneMessage, type MembershipRunner, type Undertaking } from './membership-runner.ts';
 import type { SiteRunner } from './site-runner.ts';
 import type { NodeWork } from './snapshot-and-scrub.ts';
@@ -246,13 +246,9 @@ export class ChangeRunner {
         const departure = await observer.departureOf(nodeId);
         const successor = nodeId === view.self ? bestSuccessor(view, [nodeId]) : null;
         if (successor !== null) await observer.handOver(successor);
-        const message = drainMessage(nodeId, departure);
         return departure === null || departure.state === 'left'
-          ? done(decision, message)
-          : {
-              ...changed('pending', message, view, decision.plan, decision.checks),
-              phase: 'leave',
-            };
+          ? done(decision, drainMessage(nodeId, departure))
+          : awaitingClients(nodeId, departure, decision);
       }
       case 'undrain':
         await write({ kind: 'undrain', nodeId: change.nodeId }, 'done');

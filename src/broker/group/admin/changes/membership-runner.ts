@@ -39,8 +39,9 @@ import {
 import { awaitedOf, bestSuccessor, nextStepOf, planOf } from '../plan/plan.ts';
 import type { CatchupMeter } from '../view/catchup-meter.ts';
 import type { GroupObserver } from '../view/group-observer.ts';
-import { type GroupView, memberOf } from '../view/group-view.ts';
+import { type GroupView, isWell, memberOf } from '../view/group-view.ts';
 import type { AdminLog, Words } from './admin-log.ts';
+import { awaitingClients } from './change-answers.ts';
 
 export interface MembershipRunnerOptions {
   readonly replica: Replica;
@@ -217,7 +218,7 @@ export class MembershipRunner {
   }
 
   async #changeVoters(undertaking: Undertaking, view: GroupView): Promise<RunOutcome | null> {
-    const { log, replica } = this.#options;
+    const { log, observer, replica } = this.#options;
     const { change, words } = undertaking;
     const plan = planOf(change, view);
     const checks = this.#checks(undertaking, view, plan);
@@ -225,6 +226,13 @@ export class MembershipRunner {
     if (hasFailed(checks)) return this.#refuse(undertaking, plan, checks);
     const course = courseOf(change, view);
     const leavers = view.members.filter(({ nodeId }) => course.leavers.includes(nodeId));
+    // The lock has taken them out of the routes. One that is sick, or does not confirm that, is not waited for.
+    for (const { nodeId } of leavers.filter((one) => isWell(one) && one.health !== null)) {
+      const departure = await observer.departureOf(nodeId);
+      if (departure?.state !== 'leaving') continue;
+      const waiting = awaitingClients(nodeId, departure, { view, plan, checks });
+      return { ...waiting, ticket: undertaking.ticket };
+    }
     // The leavers are retired before the removal, after which their stores are no longer known.
     for (const { nodeId, raftAddress, ...leaver } of leavers) {
       const storeUuid = leaver.storeUuid ?? leaver.health?.storeUuid ?? '';

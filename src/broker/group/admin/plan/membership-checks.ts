@@ -5,6 +5,7 @@ import type { NodeId } from '../../../../base/units.ts';
 import type { ChangeOptions } from '../../../../protocol/admin/admin.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import { namesOr, verbatim, worded } from '../../../../protocol/failures/reasons.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { isStandby, MEMBER_COUNT_MAX } from '../../../../raft/membership.ts';
 import { ADDRESS_LENGTH_MAX } from '../limits.ts';
 import {
@@ -63,7 +64,8 @@ export function membershipChecks(
   if (change.kind === 'remove' || change.kind === 'promote') {
     checks.push(...namedOf(change, course, view).map((nodeId) => knownCheck(nodeId, view)));
   }
-  if (course.leavers.length > 0) checks.push(soleCopyCheck(course, view));
+  if (course.leavers.length > 0)
+    checks.push(soleCopyCheck(course, view), ...keptRoutesChecks(course, view));
   checks.push(...strandedChecks(view, course.leavers, options.allow.includes('lostEntries')));
   checks.push(...lastStandbyChecks(course, view));
   const isOfVoters = course.votersAfter.join() !== course.votersNow.join();
@@ -82,6 +84,20 @@ export function membershipChecks(
   }
   if (course.leavers.includes(view.self)) checks.push(successorCheck(view, course.leavers));
   return [...checks, ...buildingChecks(course, view)];
+}
+
+/** Such a producer is connected to every node of its route, so the others name it even if the leaver is dead. */
+function keptRoutesChecks({ leavers }: Course, view: GroupView): readonly Check[] {
+  const lists = view.members.flatMap(({ health }) => health?.departure.routeKeepers ?? []);
+  const clientIds = [...new Set(lists.flatMap((each) => each.clientIds))].join(', ');
+  if (clientIds === '' || view.featureLevel < LEVEL_OF.keptRoutes) return [];
+  return [
+    checkOf('keptRoutes', 'warning', {
+      observed: worded('routesKept', { nodeIds: leavers.join(', '), clientIds }),
+      limit: worded('needsRenewedRoutes'),
+      remedy: worded('restartRouteKeepers'),
+    }),
+  ];
 }
 
 /** A voter that is building counts towards the quorums, which can hide that no voter could take over from the leader. */

@@ -75,8 +75,8 @@ export class GroupObserver {
   }
 
   /**
-   * The progress of moving clients off a node that was just drained, once the node has applied the drain.
-   * @returns null if the node is down
+   * The progress of moving clients off a node that was just told to leave, once the node has applied that.
+   * @returns null if the node is down; `serving` if it has not confirmed in time
    * @throws LeadershipLost
    */
   async departureOf(nodeId: NodeId): Promise<Departure | null> {
@@ -86,8 +86,7 @@ export class GroupObserver {
       const member = memberOf(this.viewWith(await this.answers()), nodeId);
       if (member === null || (member.health === null && !member.isActive)) return null;
       const departure = member.health === null ? NOT_HEARD : member.health.departure;
-      if (departure.state !== 'serving') return departure;
-      if (this.#clock.monotonicMs() >= untilMs) return { ...departure, state: 'leaving' };
+      if (departure.state !== 'serving' || this.#clock.monotonicMs() >= untilMs) return departure;
       await this.pause();
     }
   }

@@ -6,6 +6,7 @@ import type { AnswerTo, PullRequest } from '../../../common/broker-api.ts';
 import { FOLLOWER_READS } from '../../../common/limits/pull.ts';
 import { groupOfRetryTopic, TOOLS_GROUP } from '../../../common/names.ts';
 import { type Meters, RECEIVING } from '../../../common/quota-meters.ts';
+import { isToldToLeave } from '../../../common/routable-nodes.ts';
 import type { GroupContext } from '../../core/context.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
 import { PERMISSION } from '../../core/metadata/metadata.ts';
@@ -106,7 +107,7 @@ export class PullPlaces {
       const peer = peers.find((one) => one.nodeId === nodeId);
       if (peer?.isActive !== true || peer.isDiskStalled || peer.isBuilding) return false;
       const isClose = (peer.lagBytes ?? 0) <= FOLLOWER_READS.zoneLagBytesMax;
-      return isClose && !state.admin.drained.includes(nodeId);
+      return isClose && !isToldToLeave(state.admin, nodeId);
     });
     return near.length > 0 && areCurrent ? 'follower' : undefined;
   }
