@@ -101,7 +101,7 @@ export function aBusyLog(random: Prng, roundCount: number, retention: number | n
   return { chain, messages };
 }
 
-function aDelivery(
+export function aDelivery(
   group: string,
   topic: string,
   queueId: number,

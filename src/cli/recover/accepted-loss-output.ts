@@ -10,6 +10,7 @@ import { givenUpRange } from '../../store/offline/disaster-recovery/loss-files.t
 import { type LossPlan, lostCountOf } from '../../store/offline/disaster-recovery/loss-plan.ts';
 import { membershipBefore } from '../../store/offline/disaster-recovery/recovery-plan.ts';
 import type { WalkedEntry } from '../../store/offline/inspect/walk-options.ts';
+import { carriedIn } from '../../store/state/features/records.ts';
 import { entryJson } from '../log/log-dump-output.ts';
 import { decodedRecords } from '../log/log-records.ts';
 import { jsonLine } from '../output/json.ts';
@@ -205,7 +206,9 @@ function offsetRangeJson({ from, to }: OffsetRange): object {
 export function givenUpLine(entry: WalkedEntry, directory: string): string | null {
   if (entry.header.desc.type !== 'data' || entry.body.kind === 'bad') return null;
   const decoded = decodedRecords(entry.body.payload);
-  const records = decoded.records.filter(({ kind }) => kind === 'message');
+  const records = decoded.records.flatMap((each) =>
+    each.kind === 'message' ? each : carriedIn(each),
+  );
   if (records.length === 0) return null;
   const form = { directory, columns: 0, paint: (text: string) => text, bodies: 'text' } as const;
   return entryJson(entry, { ...decoded, records }, form);

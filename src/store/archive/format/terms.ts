@@ -18,6 +18,8 @@ export const TERM = {
   topic: (topic: string) => `\u0001t ${topic}`,
   /** The block has a command that may concern any message of the topic. */
   wholeTopic: (topic: string) => `\u0001w ${topic}`,
+  /** The block has copies of the topic's messages, which retention has carried forward. */
+  carried: (topic: string) => `\u0001c ${topic}`,
   hold: (holdId: number) => `\u0001h ${holdId}`,
   place: (topic: string, queueId: number, queueOffset: number) =>
     `\u0001q ${topic} ${queueId} ${Math.floor(queueOffset / OFFSETS_PER_TERM)}`,

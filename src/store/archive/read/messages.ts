@@ -1,9 +1,13 @@
 /** The messages of a topic in a range of time, from all broker groups, in the order of their times. */
+import { viewOf } from '../../../base/bytes.ts';
+import { messageIndexFieldsAt } from '../../../protocol/message/message-index-fields.ts';
 import {
   decodeMessageRecord,
   type StoredMessage,
 } from '../../../protocol/message/message-record.ts';
 import { liteHomeOf } from '../../../protocol/reserved-topics.ts';
+import type { Command } from '../../state/features/commands.ts';
+import { recordsOf } from '../../state/features/records.ts';
 import type { Archive } from '../archive.ts';
 import { visitRecords } from '../format/entries.ts';
 import { isAfter, type Piece, streamOf } from '../format/records.ts';
@@ -65,6 +69,43 @@ export async function* messagesOf(
   }
 }
 
+/**
+ * The messages whose originals are from before the stream's first entry, and which retention has carried into it (ADR-35).
+ * They count as a part of that entry. Each was copied before the log start passed it.
+ */
+async function olderThanStream(
+  archive: Archive,
+  stream: string,
+  topics: readonly string[],
+  { fromMs, toMs }: Omit<Range, 'onGap'>,
+): Promise<readonly ArchivedMessage[]> {
+  const found = new Map<number, ArchivedMessage>();
+  let first: Piece | null = null;
+  for await (const piece of piecesFrom(archive, stream, 0)) {
+    first ??= piece;
+    const { end, index, term } = first.from;
+    if (index === 0 || fromMs > first.untilMs) break;
+    const onCommand = (command: Command): void => {
+      if (command.kind !== 'messagesCarry' || !topics.includes(command.topic)) return;
+      const { records } = command;
+      const bytes = Buffer.from(records.buffer, records.byteOffset, records.length);
+      for (const each of recordsOf(records)) {
+        if (each.kind !== 'message') continue;
+        const { message } = each;
+        const atMs = message.storeTimestampMs;
+        if (message.physicalOffset >= end || atMs < fromMs || atMs >= toMs) continue;
+        const { orderKey } = messageIndexFieldsAt(bytes, viewOf(bytes), each.at);
+        found.set(message.physicalOffset, { message, stream, term, index, orderKey, atMs });
+      }
+    };
+    const numbers = await archive.blocksWith(piece, topics.map(TERM.carried));
+    for (const entry of await entriesOf(archive, piece, numbers))
+      visitRecords(entry, { onCommand });
+    if (piece.logStartOffset >= end) break;
+  }
+  return [...found].sort(([a], [b]) => a - b).map(([, each]) => each);
+}
+
 /** @param former the histories that this one was restored from. It begins with entries that they have too. */
 async function* messagesOfStream(
   archive: Archive,
@@ -74,6 +115,7 @@ async function* messagesOfStream(
   { fromMs, onGap, toMs }: Range,
 ): AsyncGenerator<ArchivedMessage, undefined> {
   const topics = [topic, liteHomeOf(topic)];
+  if (former.length === 0) yield* await olderThanStream(archive, stream, topics, { fromMs, toMs });
   let seen: Piece['to'] | null = null;
   for await (const piece of piecesFrom(archive, stream, fromMs)) {
     if (piece.fromMs >= toMs + TIME_SLACK_MS) break;

@@ -160,6 +160,7 @@ export class PieceBuilder implements RecordVisitor {
       return [TERM.place(command.deadLetterTopic, command.letterQueueId, command.letterOffset)];
     if (!('topic' in command)) return [];
     const { topic } = command;
+    if (command.kind === 'messagesCarry') return [TERM.carried(topic)];
     if ('holdId' in command) return [TERM.hold(command.holdId)];
     if (command.kind === 'holdEnd') return command.holds.map(({ holdId }) => TERM.hold(holdId));
     if (command.kind === 'topicPurge' || command.kind === 'topicDelete')

@@ -480,14 +480,21 @@ test('the account: what is lost and given up by queue, and what a group has not 
     topic: () => ({ createdAtMs: 5 }),
     groups: () => [{ group: 'g' }],
     topicsOf: () => ['a'],
-    queueRange: () => (isCut ? { ...range.before, min: range.min } : range.before),
+    topicNumber: () => 1,
+    tables: {
+      queues: {
+        carried: { of: () => null },
+        dense: { range: () => (isCut ? range : range.before) },
+      },
+    },
     progress: () => progress,
   } as unknown as DerivedState;
   const lost = { topicNumber: 1, queueId: 0, topic: 'a', createdAtMs: 5 };
   const offsets = { from: QueueOffset(7), to: QueueOffset(9) };
-  const account = accountOf(state, [{ ...lost, ...offsets }], () => {
+  const cut = () => {
     isCut = true;
-  });
+  };
+  const account = accountOf(state, [{ ...lost, ...offsets }], cut, new Set());
   deepEqual(account.queues, [
     {
       topic: 'a',

@@ -2,8 +2,10 @@
  * What is lost with the start of a log: per queue, the unreadable and the given-up messages; per consumer group,
  * how many of them it has not consumed.
  */
+import { firstWhere } from '../../../base/first-where.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState, QueueProgress } from '../../state/derived-state.ts';
+import type { CarriedUnit } from '../../state/tables/messages/carried-messages.ts';
 import type { LostOffsets } from '../../state/tables/messages/message-indexer.ts';
 
 export interface LostOffsetsOfTopic extends LostOffsets {
@@ -24,7 +26,7 @@ export interface QueueLoss {
   /** Offsets of the unreadable messages, ascending. */
   readonly lost: readonly OffsetRange[];
   readonly lostCount: number;
-  /** All offsets that are removed. */
+  /** From the first removed offset to the last. Carried messages between them may stay. */
   readonly gone: OffsetRange;
   /** How many of the removed messages are readable. */
   readonly givenUpCount: number;
@@ -49,40 +51,57 @@ export interface LossAccount {
 
 type StateView = Pick<
   DerivedState,
-  'topics' | 'topic' | 'queueRange' | 'groups' | 'topicsOf' | 'progress'
+  'topics' | 'topic' | 'groups' | 'topicsOf' | 'progress' | 'tables' | 'topicNumber'
 >;
 
 interface QueueBefore {
   readonly topic: string;
   readonly queueId: number;
+  /** The first message that lies where it was written. */
   readonly min: QueueOffset;
+  readonly carried: readonly CarriedUnit[];
   readonly progress: readonly (readonly [string, QueueProgress])[];
 }
 
-/** @param cut removes the beginning of the log from the state */
+/**
+ * @param cut removes the beginning of the log from the state
+ * @param readable the physical offsets of the carried messages whose copies are given up
+ */
 export function accountOf(
   state: StateView,
   lostOffsets: readonly LostOffsetsOfTopic[],
   cut: () => void,
+  readable: ReadonlySet<number>,
 ): LossAccount {
   const before = queuesOf(state);
   cut();
   const groups = new Map<string, GroupLoss>();
   const queues = before.flatMap((queue) => {
-    const { topic, queueId, min } = queue;
-    const end = state.queueRange(topic, queueId).min;
-    if (end <= min) return [];
+    const { topic, queueId } = queue;
     const createdAtMs = state.topic(topic)?.createdAtMs;
-    const lost = lostOffsets
+    const removed = removedFrom(state, queue);
+    const [first, last] = [removed[0], removed.at(-1)];
+    if (first === undefined || last === undefined) return [];
+    const lostCopies = queue.carried
+      .filter(
+        ({ physicalOffset, queueOffset }) =>
+          queueOffset < queue.min && !readable.has(physicalOffset),
+      )
+      .map(({ queueOffset }) => ({ from: queueOffset, to: queueOffset + 1 }));
+    const lostOriginals = lostOffsets
       .filter((each) => each.topic === topic && each.queueId === queueId)
       .filter((each) => each.createdAtMs === createdAtMs)
-      .flatMap(({ from, to }) => within(from, to, min, end));
+      .map(({ from, to }) => ({ from: Math.max(from, queue.min), to }));
+    const lost = [...lostCopies, ...lostOriginals].flatMap(({ from, to }) =>
+      within(removed, from, to),
+    );
     for (const [group, progress] of queue.progress) {
-      addGroup(groups, { group, topic }, unconsumed(progress, lost, { min, end }));
+      const lostCount = unconsumedCount(progress, lost);
+      const givenUpCount = unconsumedCount(progress, removed) - lostCount;
+      addGroup(groups, { group, topic }, { lostCount, givenUpCount });
     }
-    const lostCount = countOf(lost);
-    const gone = { from: min, to: QueueOffset(end - 1) };
-    return [{ topic, queueId, lost, lostCount, gone, givenUpCount: end - min - lostCount }];
+    const [lostCount, gone] = [countOf(lost), { from: first.from, to: last.to }];
+    return [{ topic, queueId, lost, lostCount, gone, givenUpCount: countOf(removed) - lostCount }];
   });
   return {
     queues,
@@ -104,7 +123,7 @@ function queuesOf(state: StateView): readonly QueueBefore[] {
     Array.from({ length: queueCount }, (_, queueId) => ({
       topic,
       queueId,
-      min: state.queueRange(topic, queueId).min,
+      ...partsOf(state, topic, queueId),
       progress: (readers.get(topic) ?? []).map(
         (group) => [group, state.progress(group, topic, queueId)] as const,
       ),
@@ -112,17 +131,37 @@ function queuesOf(state: StateView): readonly QueueBefore[] {
   );
 }
 
-function unconsumed(
+function partsOf(state: StateView, topic: string, queueId: number) {
+  const [{ carried, dense }, number] = [state.tables.queues, state.topicNumber(topic)];
+  return {
+    min: dense.range(number, queueId).min,
+    carried: carried.of(number, queueId)?.units ?? [],
+  };
+}
+
+/** Ascending. */
+function removedFrom(state: StateView, before: QueueBefore): readonly OffsetRange[] {
+  const after = partsOf(state, before.topic, before.queueId);
+  const staying = new Set(after.carried.map(({ queueOffset }) => queueOffset));
+  const removed = before.carried
+    .filter(({ queueOffset }) => queueOffset < before.min && !staying.has(queueOffset))
+    .map(({ queueOffset }) => ({ from: queueOffset, to: queueOffset }));
+  let from = before.min;
+  for (const end of [...[...staying].filter((at) => at >= from && at < after.min), after.min]) {
+    if (from < end) removed.push({ from, to: QueueOffset(end - 1) });
+    from = QueueOffset(end + 1);
+  }
+  return removed;
+}
+
+function unconsumedCount(
   { nextOffset, inFlight }: QueueProgress,
-  lost: readonly OffsetRange[],
-  { min, end }: { readonly min: QueueOffset; readonly end: QueueOffset },
-): { readonly lostCount: number; readonly givenUpCount: number } {
-  const received = inFlight.map(({ queueOffset }) => queueOffset).filter((at) => at < end);
-  const isLost = (at: QueueOffset): boolean => lost.some(({ from, to }) => at >= from && at <= to);
-  const from = Math.max(min, nextOffset);
-  const unread = lost.flatMap((range) => within(range.from, range.to + 1, from, end));
-  const lostCount = countOf(unread) + received.filter(isLost).length;
-  return { lostCount, givenUpCount: Math.max(0, end - from) + received.length - lostCount };
+  ranges: readonly OffsetRange[],
+): number {
+  const received = inFlight.flatMap(({ queueOffset }) =>
+    within(ranges, queueOffset, queueOffset + 1),
+  );
+  return received.length + countOf(within(ranges, nextOffset, Number.POSITIVE_INFINITY));
 }
 
 function addGroup(
@@ -140,10 +179,19 @@ function addGroup(
   });
 }
 
-/** The intersection of [from, to) and [min, end), as zero or one range. */
-function within(from: number, to: number, min: number, end: number): readonly OffsetRange[] {
-  const [first, last] = [Math.max(from, min), Math.min(to, end) - 1];
-  return first <= last ? [{ from: QueueOffset(first), to: QueueOffset(last) }] : [];
+/** The parts of the ascending ranges that lie in [min, end). */
+function within(ranges: readonly OffsetRange[], min: number, end: number): readonly OffsetRange[] {
+  const indexOf = (is: (range: OffsetRange) => boolean) =>
+    firstWhere(0, ranges.length, (at) => is(ranges[at]!)); // below the length
+  return ranges
+    .slice(
+      indexOf(({ to }) => to >= min),
+      min < end ? indexOf(({ from }) => from >= end) : 0,
+    )
+    .map(({ from, to }) => ({
+      from: QueueOffset(Math.max(from, min)),
+      to: QueueOffset(Math.min(to, end - 1)),
+    }));
 }
 
 function countOf(ranges: readonly OffsetRange[]): number {

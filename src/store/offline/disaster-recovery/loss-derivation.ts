@@ -18,6 +18,7 @@ import { ENTRY_HEADER_SIZE_BYTES, skipSegmentHeader } from '../../../raft/entry.
 import type { StoredEntry } from '../../log/commit-log.ts';
 import type { CommittedEntry, DerivedState } from '../../state/derived-state.ts';
 import { encodeCommandRecord } from '../../state/features/commands.ts';
+import { carriedIn, recordsOf } from '../../state/features/records.ts';
 import { prefixEnd, TABLE } from '../../state/kv/key-codec.ts';
 import type { KvStore } from '../../state/kv/kv-store.ts';
 import { openDerivedState } from '../../state/open-derived-state.ts';
@@ -65,6 +66,7 @@ export async function deriveAcceptedLoss(options: DerivationOptions): Promise<De
   const lost = await lostMessagesOf(options);
   const installer = await SnapshotInstaller.begin(store, chunksOf(disk, snapshot), lost);
   const made: { behind: BehindSnapshot | null } = { behind: null };
+  const copied = new Set<number>();
   let count = 0;
   const behindSnapshot = async (nextPayload: PhysicalOffset): Promise<BehindSnapshot> => {
     const offsets = await installer.finish(nextPayload);
@@ -78,6 +80,7 @@ export async function deriveAcceptedLoss(options: DerivationOptions): Promise<De
         onEntry: async (walked) => {
           const entry = committedEntryOf(walked);
           onEntry(entry.index);
+          if (entry.index < firstKept(plan).index) noteCopies(entry, copied);
           if (entry.index <= appliedIndex) {
             installer.add(entry);
             if (installer.isFull) await installer.commit();
@@ -94,7 +97,7 @@ export async function deriveAcceptedLoss(options: DerivationOptions): Promise<De
       },
     );
     made.behind ??= await behindSnapshot(endOf(plan));
-    return goOn(options, made.behind);
+    return goOn(options, made.behind, copied);
   } catch (error) {
     // The database is discarded, and the first error matters more than a failure to close it.
     await made.behind?.state.close().catch((later: unknown) => {
@@ -102,6 +105,11 @@ export async function deriveAcceptedLoss(options: DerivationOptions): Promise<De
     });
     throw error;
   }
+}
+
+function noteCopies({ payload, type }: CommittedEntry, copied: Set<number>): void {
+  for (const record of type === 'data' ? recordsOf(payload) : [])
+    for (const { message } of carriedIn(record)) copied.add(message.physicalOffset);
 }
 
 /** The state at the index of the snapshot, with whatever is applied to it from then on. */
@@ -131,6 +139,7 @@ function named(offsets: readonly LostOffsets[], store: KvStore): readonly LostOf
 function goOn(
   { plan, atMs }: DerivationOptions,
   { state, lostOffsets }: BehindSnapshot,
+  copied: ReadonlySet<number>,
 ): DerivedLoss {
   const first = firstKept(plan);
   const appended: AppendedPayload[] = [
@@ -144,10 +153,10 @@ function goOn(
     appended.push({ type: 'data', payload: encodeCommandRecord(command) });
   }
   appended.push(recoveryNote(atMs));
-  const account = accountOf(state, lostOffsets, () => {
+  const cut = () => {
     for (const entry of appendedEntries(plan, appended)) state.apply(committed(entry));
-  });
-  return { state, account, appended };
+  };
+  return { state, account: accountOf(state, lostOffsets, cut, copied), appended };
 }
 
 /** Offset of the payload of the first appended entry. */

@@ -100,7 +100,7 @@ export class BranchNotes {
   /** Keeps the whole record too. */
   wantRecord(place: MessageName & { readonly physicalOffset: number }): void {
     this.want(place);
-    this.#put(`r ${place.physicalOffset}`, '');
+    if (this.recordAt(place.physicalOffset) === null) this.#put(`r ${place.physicalOffset}`, '');
   }
 
   /** null: no directory has the message any more. */
@@ -116,9 +116,14 @@ export class BranchNotes {
     if (known === null || (known.facts !== undefined && known.round !== round)) return;
     if (known.facts === undefined) this.wantedCount--;
     this.#put(key, { facts: factsOf(found.message), round });
-    const ofRecord = `r ${found.message.physicalOffset}`;
-    if (this.#get(ofRecord) === '')
-      this.#put(ofRecord, Buffer.from(encodePlacedRecord(found.message)).toString('base64'));
+    if (this.#get(`r ${found.message.physicalOffset}`) === '') this.keepRecord(found.message);
+  }
+
+  keepRecord(message: StoredMessage): void {
+    this.#put(
+      `r ${message.physicalOffset}`,
+      Buffer.from(encodePlacedRecord(message)).toString('base64'),
+    );
   }
 
   /** null: no directory has the message any more. */

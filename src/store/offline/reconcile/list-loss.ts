@@ -1,6 +1,8 @@
 /**
  * Lists what a lost branch holds, in its order. A first pass notes what later records say about earlier ones, a search
  * before the fork finds the messages that were acknowledged or decided after it, and a second pass lists.
+ *
+ * A message that retention has carried forward is listed where its original was, if the branch no longer has that.
  */
 
 import { CorruptionError } from '../../../base/errors.ts';
@@ -24,6 +26,7 @@ import {
   type FoundRecord,
   foundRecordsOf,
   groupOfSentBack,
+  messagesIn,
   roleOf,
 } from './record-roles.ts';
 
@@ -58,6 +61,10 @@ class Lister {
   readonly #options: ListOptions;
   readonly #notes: BranchNotes;
   #forkOffset: PhysicalOffset | null = null;
+  /** The physical offsets that each piece covers, as far as the first pass has come. */
+  readonly #spans: { from: number; end: number }[] = [];
+  /** By the physical offset of the missing original: the entry with the first copy. */
+  readonly #carried = new Map<number, LostEntry>();
   /** The last message from a client, as long as no later entry was skipped. */
   #lastSent: { readonly term: Term; readonly offset: PhysicalOffset } | null = null;
 
@@ -71,12 +78,24 @@ class Lister {
     const { firstOwnIndex, pieces, unreadable } = this.#branch;
     const { onItem } = this.#options;
     for (const { directory, firstIndex, lastIndex } of pieces) {
-      await this.#read(directory, firstIndex, lastIndex, (entry) => this.#note(entry));
+      const span = { from: Number.POSITIVE_INFINITY, end: 0 };
+      this.#spans.push(span);
+      await this.#read(directory, firstIndex, lastIndex, (entry) => {
+        span.from = Math.min(span.from, entry.desc.physicalOffset);
+        span.end = entry.desc.physicalOffset + entry.desc.sizeBytes;
+        return this.#note(entry);
+      });
     }
     this.#notes.rewind();
     await this.#searchBeforeFork();
     for (const range of unreadable) await onItem({ kind: 'unreadable', ...range });
-    for (const { directory, firstIndex, lastIndex } of pieces) {
+    const carried = [...this.#carried].sort(([a], [b]) => b - a);
+    for (const [at, { directory, firstIndex, lastIndex }] of pieces.entries()) {
+      const { from } = this.#spans[at]!; // one for each piece
+      for (const [offset, entry] of carried
+        .splice(carried.findLastIndex(([each]) => each >= from) + 1)
+        .reverse())
+        for (const item of this.#ofCarried(entry, offset)) await onItem(item);
       this.#lastSent = null;
       await this.#read(directory, firstIndex, lastIndex, async (entry) => {
         const items = this.#itemsOf(entry);
@@ -95,6 +114,7 @@ class Lister {
         continue;
       }
       const { command } = record;
+      for (const found of messagesIn(record)) this.#noteCarried(desc, found);
       if (command.kind === 'topicDelete') notes.topicDeleted(command.topic);
       if (command.kind === 'pullSwitch' && command.isPulled)
         notes.pullsBegan(command.group, command.topic);
@@ -112,6 +132,32 @@ class Lister {
     await notes.settle();
   }
 
+  /** After a failover, an original that no piece has is with the survivors, unless entries are unreadable. */
+  #noteCarried(desc: EntryDesc, found: FoundMessage): void {
+    const { firstOwnIndex, unreadable } = this.#branch;
+    const offset = found.message.physicalOffset;
+    const mayBeLost = this.#options.last !== undefined || unreadable.length > 0;
+    if (!mayBeLost || desc.index < firstOwnIndex || this.#carried.has(offset)) return;
+    if (this.#spans.some(({ from, end }) => from <= offset && offset < end)) return;
+    this.#carried.set(offset, this.#entryOf(desc));
+    this.#notes.add(found);
+    this.#notes.keepRecord(found.message);
+  }
+
+  #ofCarried(entry: LostEntry, offset: number): readonly LostItem[] {
+    const { last } = this.#options;
+    const record = this.#notes.recordAt(offset)!; // kept in the first pass
+    const records = foundRecordsOf(record);
+    // Other messages may lie between two of these.
+    this.#lastSent = null;
+    if (last?.covers(entry)) return this.#leftIn(entry, records, record, last);
+    return records.flatMap(messagesIn).map((found) => this.#itemOf(entry, found, record));
+  }
+
+  #entryOf({ index, term }: EntryDesc): LostEntry {
+    return { index, term, isCommitted: index <= this.#branch.provenCommitIndex };
+  }
+
   /** Goes back one segment at a time, so it reads only as far back as consumers lagged. */
   async #searchBeforeFork(): Promise<void> {
     const notes = this.#notes;
@@ -122,7 +168,7 @@ class Lister {
         if (from > to || notes.wantedCount === 0) continue;
         round++;
         await this.#read(log.directory, from, to, ({ records }) => {
-          for (const each of records ?? []) if (each.kind === 'message') notes.offer(each, round);
+          for (const each of (records ?? []).flatMap(messagesIn)) notes.offer(each, round);
           return notes.settle();
         });
         to = from - 1;
@@ -131,8 +177,8 @@ class Lister {
   }
 
   #itemsOf({ desc, payload, records }: ReadEntry): readonly LostItem[] {
-    const { index, term, type } = desc;
-    const entry = { index, term, isCommitted: index <= this.#branch.provenCommitIndex };
+    const { index, type } = desc;
+    const entry = this.#entryOf(desc);
     if (records === null) {
       this.#lastSent = null;
       return [{ kind: 'unreadable', from: index, to: index }];

@@ -10,7 +10,7 @@ import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.t
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Command } from '../../state/features/commands.ts';
 import type { DeadLetterCopiedCommand } from '../../state/features/dead-letters/commands.ts';
-import { type LogRecord, recordsOf } from '../../state/features/records.ts';
+import { carriedIn, type LogRecord, recordsOf } from '../../state/features/records.ts';
 import { HOLD_KIND } from '../../state/tables/holds/hold-table.ts';
 
 /** The outcomes of `holdEnd` that come with the message for the queue. */
@@ -66,6 +66,13 @@ export function foundRecordsOf(payload: Uint8Array): readonly FoundRecord[] {
     [open, lastCommand] = [[], command];
   }
   return found;
+}
+
+/** The record if it is a message, or else the messages that it carries forward. */
+export function messagesIn(record: FoundRecord): readonly FoundMessage[] {
+  return record.kind === 'message'
+    ? [record]
+    : carriedIn(record).map((each) => messageOf(each, null, null));
 }
 
 function commandOf(record: LogRecord | undefined): Command | null {

@@ -22,6 +22,18 @@ export type LogRecord =
       readonly command: Command;
     };
 
+export type MessageInLog = Extract<LogRecord, { readonly kind: 'message' }>;
+
+/** The copies in a `messagesCarry` command; none for any other record. Each has the physical offset of its original. */
+export function carriedIn(record: LogRecord): readonly MessageInLog[] {
+  if (record.kind !== 'command' || record.command.kind !== 'messagesCarry') return [];
+  const { records } = record.command;
+  const firstAt = record.at + record.sizeBytes - records.length;
+  return [...recordsOf(records)].flatMap((each) =>
+    each.kind === 'message' ? { ...each, at: firstAt + each.at } : [],
+  );
+}
+
 /**
  * @throws CorruptionError at the first byte that belongs to no record
  * @throws NewerRecord at the first record that a newer program wrote

@@ -143,7 +143,8 @@ async function* equalsOf(
   const lost = identityAsSent(message);
   if (lost === null) return;
   for (const offset of offsetsOfId(state, lost.topic, lost.messageId)) {
-    if (offset < fromOffset) continue;
+    // A message that the lost log has carried forward may be from before the fork.
+    if (offset < fromOffset && offset !== message.physicalOffset) continue;
     const copy = await readCarriedAt(replica, offset).catch(unlessDamaged);
     const found = copy === null ? null : identityAsSent(copy);
     if (copy !== null && found !== null && isSameMessage(lost, found)) yield copy;

@@ -63,7 +63,9 @@ export function occasionOf(
   return { cause, actor, atMs, shownQueue: once };
 }
 
-/** Removes the topic's messages before the offset from its queues. For the retention of the log, a carried one lies at its copy. */
+const CUTS_LOG: readonly LossCause[] = ['age', 'size', 'disaster'];
+
+/** Removes the topic's messages before the offset from its queues. When the log is cut, a carried one lies at its copy. */
 export function removeOldest(
   tables: Tables,
   topic: Topic,
@@ -74,8 +76,7 @@ export function removeOldest(
   const queueIds = tables.queues.carried
     .queueIdsOf(topic.number)
     .filter((id) => id >= from && id < to);
-  const by =
-    occasion.cause === 'age' || occasion.cause === 'size' ? 'copyOffset' : 'physicalOffset';
+  const by = CUTS_LOG.includes(occasion.cause) ? 'copyOffset' : 'physicalOffset';
   const removals = queueIds.map((queueId) => {
     const own = new QueueCut(tables.queues, topic.number, queueId, cut.beforeOffset, by);
     return removeCut(tables, topic, own, occasion, null);
@@ -91,8 +92,7 @@ export function removeOldest(
 
 /**
  * Counts before it removes, because afterwards the gaps of the queue are unknown.
- * @param needs null: nothing is kept. Otherwise what leaves is of no use to the topic's readers. Any other group also
- * loses its deliveries of the messages that stay
+ * @param needs null: nothing is kept. Otherwise what leaves is of no use to the topic's readers
  */
 export function removeCut(
   tables: Tables,
@@ -111,17 +111,19 @@ export function removeCut(
     const key = { topicNumber, group, queueId };
     const { nextOffset } = consumerOffsets.position(key, min);
     const range = consumerOffsets.unfinished(key, min, end);
-    const openCount = range.count - queues.count(topicNumber, queueId, nextOffset, end);
+    const unreadCount = cut.countFrom(nextOffset);
     const isReader = needs?.isReader(group, topic) === true;
-    const count = cut.countFrom(nextOffset) + (isReader ? 0 : openCount);
-    const account = count === 0 ? null : groupAccounts.rollOver(key);
+    const account =
+      (isReader ? unreadCount : range.count) === 0 ? null : groupAccounts.rollOver(key);
     if (account === null) continue;
     if (isReader) {
-      account.filteredOut += count;
+      account.filteredOut += unreadCount;
       continue;
     }
+    const dropped = consumerOffsets.dropTaken(key, cut);
+    const count = unreadCount + dropped.deliveryCount + dropped.waitingCount;
     countMoved(tables, key, account, { passed: { ...range, count }, rewoundCount: 0 }, occasion);
-    deliveryCount += consumerOffsets.dropBefore(key, end);
+    deliveryCount += dropped.deliveryCount;
   }
   if (!isCounted && groups.length === 0 && needs === null) {
     for (const group of unread(tables, topic)) {
