@@ -8,7 +8,7 @@ import { mapBounded } from '../base/map-bounded.ts';
 import type { TaskReport } from '../base/task-progress.ts';
 import { BrokerError, type NodeReport } from '../protocol/broker-api.ts';
 import type { FailureReason } from '../protocol/failure-reason.ts';
-import { withReason, worded } from '../protocol/failures/reasons.ts';
+import { withReason } from '../protocol/failures/reasons.ts';
 import { chosenGroups } from './admin-client.ts';
 import { NodeStarting } from './call-outcome.ts';
 import { GROUPS_AT_ONCE_MAX } from './limits.ts';
@@ -99,10 +99,6 @@ export async function memberStatus(
   signal?: AbortSignal,
 ): Promise<MemberStatus> {
   const { raft, grpc, http } = node;
-  if (raft === '') {
-    const { message: why, reason } = worded('addressUnknown');
-    return { nodeId: node.nodeId ?? '', raft, grpc, http, report: null, why, reason };
-  }
   const answer = await client.askNode(node, { kind: 'status' }, signal);
   if (answer instanceof BrokerError) {
     const [nodeId, why] = [node.nodeId ?? raft, answer.message];

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { GIB } from '../base/sizes.ts';
-import { lossText, type PlacedGroup, shortageText, stoppedByLoss } from './machine-risks.ts';
+import { lossPhrase, type PlacedGroup, shortagePhrase, stoppedByLoss } from './machine-risks.ts';
 
 /** One voter on each host. A host that ends in `!` is down. */
 function aGroup(groupId: string, ...hosts: readonly string[]): PlacedGroup {
@@ -28,7 +28,8 @@ for (const [groups, text] of [
     'the loss of x or y stops 4 broker groups',
   ],
 ] as const) {
-  test(`${groups.length} groups: ${text}`, () => equal(lossText(stoppedByLoss(groups)), text));
+  test(`${groups.length} groups: ${text}`, () =>
+    equal(lossPhrase(stoppedByLoss(groups)).message, text));
 }
 
 test('a group that has stopped already is not blamed on a further machine', () => {
@@ -43,10 +44,10 @@ test('under the rule of two sites, the last machine of a site counts', () => {
 });
 
 test('each broker needs a core and 2 GiB, unless it is alone', () => {
-  equal(shortageText({ coreCount: 4, memoryBytes: 7.6 * GIB }, 4), null);
-  equal(shortageText({ coreCount: 1, memoryBytes: GIB }, 1), null);
+  equal(shortagePhrase({ coreCount: 4, memoryBytes: 7.6 * GIB }, 4), null);
+  equal(shortagePhrase({ coreCount: 1, memoryBytes: GIB }, 1), null);
   equal(
-    shortageText({ coreCount: 2, memoryBytes: 4 * GIB }, 4),
+    shortagePhrase({ coreCount: 2, memoryBytes: 4 * GIB }, 4)?.message,
     'its 4 brokers need 4 cores, and it has 2; 8.00 GiB of memory, and it has 4.00 GiB',
   );
 });

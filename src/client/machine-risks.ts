@@ -2,6 +2,7 @@
 import { machineOf } from '../base/machine.ts';
 import { sizeText } from '../base/size-text.ts';
 import { GIB } from '../base/sizes.ts';
+import { joined, verbatim, type Worded, worded } from '../protocol/failures/reasons.ts';
 import { failuresSurvived, type Quorums } from './failures-survived.ts';
 
 /** docs/operations/sizing.md: half for the process, half for the page cache. */
@@ -40,20 +41,24 @@ export function stoppedByLoss(
 const NAMES_LISTED_MAX = 3;
 
 /** One sentence about the result of `stoppedByLoss`, without its full stop. */
-export function lossText(stopped: ReadonlyMap<string, readonly string[]>): string {
+export function lossPhrase(stopped: ReadonlyMap<string, readonly string[]>): Worded {
   const fatal = [...stopped].filter(([, groups]) => groups.length > 0);
-  if (fatal.length === 0) return 'survives the loss of any one machine';
-  const machinesOf = new Map<string, string[]>();
-  for (const [machine, groups] of fatal) {
-    const what =
-      groups.length > NAMES_LISTED_MAX ? `${groups.length} broker groups` : groups.join(', ');
-    machinesOf.set(what, [...(machinesOf.get(what) ?? []), machine]);
-  }
-  const clauses = [...machinesOf].map(
-    ([what, machines]) => `the loss of ${machines.sort().join(' or ')} stops ${what}`,
+  if (fatal.length === 0) return worded('anyMachineSurvived');
+  const costs = fatal.map(([, groups]) =>
+    groups.length > NAMES_LISTED_MAX
+      ? worded('brokerGroupCount', { count: groups.length })
+      : verbatim(groups.join(', ')),
   );
-  const rest = fatal.length < stopped.size ? ['that of any other machine is survived'] : [];
-  return [...clauses, ...rest].join('; ');
+  const clauses = [...new Map(costs.map((cost) => [cost.message, cost])).values()].map((groups) => {
+    const alike = fatal.filter((_, at) => costs[at]?.message === groups.message);
+    const names = alike.map(([machine]) => machine).sort();
+    return worded('machineLossStops', {
+      machines: joined('alternatives', names.map(verbatim)),
+      groups,
+    });
+  });
+  const rest = fatal.length < stopped.size ? [worded('otherMachinesSurvived')] : [];
+  return joined('clauses', [...clauses, ...rest]);
 }
 
 export interface MachineSize {
@@ -62,18 +67,20 @@ export interface MachineSize {
 }
 
 /** A lone broker is never too much. @returns null if the machine has a core and enough memory for each broker */
-export function shortageText(
+export function shortagePhrase(
   { coreCount, memoryBytes }: MachineSize,
   brokerCount: number,
-): string | null {
+): Worded | null {
   const neededBytes = brokerCount * MEMORY_PER_BROKER_BYTES;
   const lacks = [
-    ...(coreCount < brokerCount ? [`${brokerCount} cores, and it has ${coreCount}`] : []),
+    ...(coreCount < brokerCount
+      ? [worded('coresLacking', { needed: brokerCount, present: coreCount })]
+      : []),
     ...(memoryBytes < neededBytes * MEMORY_REPORTED_SHARE
-      ? [`${sizeText(neededBytes)} of memory, and it has ${sizeText(memoryBytes)}`]
+      ? [worded('memoryLacking', { needed: sizeText(neededBytes), present: sizeText(memoryBytes) })]
       : []),
   ];
   return brokerCount < 2 || lacks.length === 0
     ? null
-    : `its ${brokerCount} brokers need ${lacks.join('; ')}`;
+    : worded('brokersNeed', { count: brokerCount, lacks: joined('clauses', lacks) });
 }

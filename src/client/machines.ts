@@ -2,7 +2,7 @@
 import { machineOf } from '../base/machine.ts';
 import type { MembersReport } from '../protocol/admin/admin-report.ts';
 import type { RoomReport } from '../protocol/broker-api.ts';
-import type { GroupStatus } from './cluster-status.ts';
+import type { ClusterStatus, GroupStatus } from './cluster-status.ts';
 import { type MachineSize, stoppedByLoss } from './machine-risks.ts';
 import { leaderOf, type NodeState, shownState } from './node-state.ts';
 
@@ -36,6 +36,13 @@ export interface MachineStatus {
   readonly disks: readonly MachineDisk[];
 }
 
+export interface Seen {
+  readonly status: ClusterStatus;
+  /** In the order of the broker groups. */
+  readonly reports: readonly (MembersReport | null)[];
+  readonly machines: readonly MachineStatus[];
+}
+
 /**
  * @param reports the leaders' reports of their members, in the order of `groups`; null where there is none
  * @returns no machine if that would add nothing: all nodes are on one, or one broker group has a machine for each node
@@ -64,7 +71,7 @@ export function machinesOf(
   });
 }
 
-/** The argument of `lossText`; null if it is unknown. */
+/** The argument of `lossPhrase`; null if it is unknown. */
 export function lossesOf(machines: readonly MachineStatus[]) {
   if (machines.length === 0 || machines.some(({ stops }) => stops === null)) return null;
   const running = machines.filter(({ isDown }) => !isDown);

@@ -9,12 +9,13 @@
 
 import { unreachable } from '../base/assert.ts';
 import type { Clock } from '../io/clock.ts';
-import type {
-  AnswerTo,
+import {
+  type AnswerTo,
   BrokerError,
-  BrokerRequest,
-  BrokerResponse,
+  type BrokerRequest,
+  type BrokerResponse,
 } from '../protocol/broker-api.ts';
+import { worded } from '../protocol/failures/reasons.ts';
 import { checkedAnswer, routeOf, splitHandle } from '../protocol/requests/broker-requests.ts';
 import { isUnconfirmed } from '../protocol/requests/follower-reads.ts';
 import { chosenGroup, GroupUnclear } from './admin-client.ts';
@@ -94,6 +95,10 @@ export class RoutingClient {
     signal: AbortSignal = new AbortController().signal,
     leftMs = STATUS_TIMEOUT_MS,
   ): Promise<AnswerTo<R> | BrokerError> {
+    if (node.raft === '') {
+      const { message, reason } = worded('addressUnknown');
+      return new BrokerError('timeout', message, { reason });
+    }
     const outcome = await attemptAt(
       this.#connections,
       node,

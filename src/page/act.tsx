@@ -1,6 +1,6 @@
 /** Permissions, requests and confirmations for changes made from the page. */
 import type { ComponentChildren, VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Changes } from './api.ts';
 import { AskFailed, change } from './ask.ts';
 import { errorText } from './format.ts';
@@ -14,6 +14,7 @@ export interface Act {
   readonly isBusy: boolean;
   /** The error of the last change; null if it succeeded. */
   readonly error: string | null;
+  forgetError(): void;
   /** @returns null when it failed */
   make<N extends keyof Changes>(
     name: N,
@@ -30,6 +31,7 @@ export function useAct(): Act {
     isBusy,
     error: error && (errorText(error, words) || words.common.outcomeUnknown),
     mayChange: token !== null,
+    forgetError: () => setError(null),
     make: async (name, order) => {
       if (token === null) return null;
       setBusy(true);
@@ -100,13 +102,15 @@ export function Confirmation({
 }): VNode {
   const { common, operations } = useWords();
   const [typed, setTyped] = useState('');
+  // An error is about one attempt: neither the next dialog nor other input shows it.
+  useLayoutEffect(act.forgetError, []);
   const submit = (event: Event): void => {
     event.preventDefault();
     if (onRun !== null && (word === null || typed === word)) onRun();
   };
   return (
     <Dialog title={title} onClose={onClose}>
-      <form onSubmit={submit}>
+      <form onSubmit={submit} onInput={act.forgetError}>
         {children}
         <ActError act={act} />
         {onRun !== null && word !== null && (

@@ -55,6 +55,10 @@ export interface RowQuery {
   readonly at: string;
 }
 
+export type QueuedQuery = Readonly<
+  Record<'topic' | 'brokerGroup' | 'queueId' | 'queueOffset', string>
+>;
+
 /** A message that was found by id or key. It may be in no queue yet. */
 export interface FoundQuery {
   readonly topic: string;

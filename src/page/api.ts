@@ -15,8 +15,8 @@ import type { NodeState } from '../client/node-state.ts';
 import type { MessageTrace } from '../client/read-trace.ts';
 import type { ResetPlan } from '../client/removal-calls.ts';
 import type { AdminChange, AdminResponse } from '../protocol/admin/admin.ts';
-import type { Allowance } from '../protocol/admin/admin-plan.ts';
-import type { AdminEvent, CheckReport, MembersReport } from '../protocol/admin/admin-report.ts';
+import type { Allowance, Finding } from '../protocol/admin/admin-plan.ts';
+import type { AdminEvent, MembersReport } from '../protocol/admin/admin-report.ts';
 import type { Survival } from '../protocol/admin/survival.ts';
 import type {
   Death,
@@ -30,6 +30,7 @@ import type {
 } from '../protocol/broker-api.ts';
 import type { FailureReason } from '../protocol/failure-reason.ts';
 import type { Worded } from '../protocol/failures/reasons.ts';
+import type { QueueHead } from '../protocol/requests/activity.ts';
 import type { Outlook } from '../protocol/requests/outlook.ts';
 import type { FailureDomain, Lift, SitesReport } from '../protocol/requests/sites.ts';
 import type { StandbyReport } from '../protocol/requests/standby.ts';
@@ -43,6 +44,7 @@ import type {
 import type {
   BodyView,
   MessageQuery,
+  QueuedQuery,
   RowQuery,
   SearchQuery,
   SearchStep,
@@ -54,11 +56,18 @@ export interface Questions extends ClusterQuestions {
   /** Requested first: identifies the node and the session's permissions. */
   session: { asks: Nothing; answer: Session };
   overview: { asks: Nothing; answer: Overview };
+  checks: { asks: Nothing; answer: Checks };
   totals: { asks: Nothing; answer: Totals };
   topics: { asks: ListQuery & { readonly system?: string }; answer: TopicPage };
   topic: { asks: { readonly name: string }; answer: TopicView };
   groups: { asks: ListQuery & { readonly withLetters?: string }; answer: GroupPage };
   group: { asks: { readonly name: string }; answer: GroupView };
+  /** The oldest unconsumed message of each queue, oldest first. */
+  heads: {
+    asks: { readonly name: string };
+    answer: Incomplete & { readonly heads: readonly Head[] };
+  };
+  queued: { asks: QueuedQuery; answer: { readonly messageId: string } };
   find: { asks: { readonly id: string; readonly topic?: string }; answer: MessagePage };
   message: { asks: MessageQuery; answer: WholeMessage };
   trace: { asks: TraceQuery; answer: MessageTrace };
@@ -135,6 +144,15 @@ export interface Overview {
   readonly nameServers: ClusterStatus['nameServers'];
 }
 
+/** What `mq-raft check` says. */
+export interface Checks {
+  readonly count: number;
+  /** Those that did not pass, the failed ones first. */
+  readonly open: readonly Finding[];
+}
+
+export type Head = QueueHead & { readonly brokerGroup: string };
+
 export interface Totals extends Incomplete {
   /** null if unknown. */
   readonly messaging:
@@ -207,11 +225,6 @@ export interface NodeRow {
   readonly why: string;
   readonly reason?: FailureReason | undefined;
   readonly tasks: readonly TaskReport[];
-  /** What other machines can do on this node without credentials; null if nothing. */
-  readonly exposure: string | null;
-  readonly exposureReason?: FailureReason | undefined;
-  /** Set only when the node's TLS certificate expires soon. */
-  readonly certificateEndsAtMs: number | null;
   readonly isDrained: boolean;
   /** Region and zone are empty if unknown. */
   readonly region: string;
@@ -355,7 +368,6 @@ export interface Waiting extends Incomplete {
 export interface Operations {
   readonly group: string;
   readonly members: MembersReport;
-  readonly check: CheckReport;
   readonly events: readonly AdminEvent[];
 }
 

@@ -105,6 +105,8 @@ async function fetched<Answer>(path: string, init: RequestInit): Promise<Answer>
     throw new Unauthenticated(answer as ErrorBody);
   } catch (error) {
     if (error instanceof AskFailed || init.signal?.aborted) throw error;
+    // The frame then finds out whether the node is gone.
+    if (path !== '/api/session') dispatchEvent(new Event(SESSION_CHANGED));
     // The browser's message for a network error would not help the user.
     throw new AskFailed({ error: '' }, { cause: error });
   }

@@ -1,5 +1,6 @@
 /** Labelled fields of forms. */
 import type { VNode } from 'preact';
+import { useWords } from './language.ts';
 
 interface Field<Value> {
   readonly label: string;
@@ -28,6 +29,8 @@ export function TextField({
   onChange,
   value,
 }: TextProps): VNode {
+  // The browser's own complaint would be in its language, not in the page's.
+  const { required } = useWords().common;
   return (
     <label class={isWide ? 'wide' : ''}>
       {label}
@@ -39,7 +42,9 @@ export function TextField({
         required={isRequired}
         placeholder={example}
         list={list}
-        ref={(input) => input?.setCustomValidity(problem)}
+        ref={(input) =>
+          input?.setCustomValidity(problem || (isRequired && value.trim() === '' ? required : ''))
+        }
         value={value}
         onInput={(event) => onChange(event.currentTarget.value)}
       />
@@ -66,7 +71,7 @@ export function ChoiceField<Value extends string>({
     <label>
       {label}
       {/* Only the values below can be chosen. */}
-      <select value={value} onChange={(event) => onChange(event.currentTarget.value as Value)}>
+      <select value={value} onInput={(event) => onChange(event.currentTarget.value as Value)}>
         {Object.entries<string>(choices).map(([name, text]) => (
           <option key={name} value={name}>
             {text}

@@ -20,13 +20,25 @@ const UNITS = [
   ['hour', HOUR_MS],
   ['minute', MINUTE_MS],
   ['second', SECOND_MS],
+  ['millisecond', 1],
 ] as const;
 
-/** Formats a duration in the largest unit that fits: `3 hours`. */
-export function durationText(ms: number, { locale }: Words): string {
-  const [unit, unitMs] = UNITS.find(([, each]) => ms >= each) ?? ['second', SECOND_MS];
-  const value = Math.floor(Math.max(0, ms) / unitMs);
-  return value.toLocaleString(locale, { style: 'unit', unit, unitDisplay: 'long' });
+/** A measured duration, in its two largest units: `1 day 23 hours`. */
+export function durationText(ms: number, words: Words): string {
+  const largest = UNITS.findIndex(([, unitMs]) => ms >= unitMs);
+  const stepMs = Math.max(SECOND_MS, UNITS[largest + 1]?.[1] ?? 0);
+  return periodText(ms < SECOND_MS ? 0 : ms - (ms % stepMs), words);
+}
+
+/** A duration that somebody has set, without rounding. */
+export function periodText(ms: number, { locale }: Words): string {
+  const text = (value: number, unit: string): string =>
+    value.toLocaleString(locale, { style: 'unit', unit, unitDisplay: 'long' });
+  const parts = UNITS.flatMap(([unit, unitMs], at) => {
+    const value = Math.floor((ms % (UNITS[at - 1]?.[1] ?? Infinity)) / unitMs);
+    return value === 0 ? [] : text(value, unit);
+  });
+  return parts.join(' ') || text(0, 'second');
 }
 
 /** A disk latency: `0.42 ms`. */

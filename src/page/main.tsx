@@ -14,6 +14,7 @@ import {
   useWords,
   wordsOf,
 } from './language.ts';
+import { OtherNodes } from './other-nodes.tsx';
 import { Answered } from './parts.tsx';
 import { linkTo, type Place, usePlace } from './place.ts';
 import { returnFromProvider } from './provider-visit.ts';
@@ -71,6 +72,9 @@ function Page(): VNode {
         <Side place={place} session={session} onLanguage={switchLanguage} />
         <main>
           {session === null && <Answered live={live}>{() => null}</Answered>}
+          {session !== null && !mustSignIn && (
+            <OtherNodes session={session} isSilent={live.error?.message === ''} />
+          )}
           {providerOutcome !== null && <ProviderOutcome outcome={providerOutcome} />}
           <LackingLastChange />
           {mustSignIn && <SignIn />}

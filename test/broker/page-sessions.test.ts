@@ -120,6 +120,23 @@ for (const [change, want] of [
   });
 }
 
+test('a session does not return with its user, and outlasts a change that keeps the user', async (t) => {
+  const { broker, signIn, status } = await openPage(t);
+  const session = await signIn();
+  const spare = { user: 'spare', secret: 'a spare horse', isSuper: true };
+  await broker.serve({ kind: 'userChange', mayCreate: true, ...spare }, 'user');
+  const set = async (...changes: readonly object[]) => {
+    for (const change of changes)
+      await broker.serve(
+        { kind: 'userChange', mayCreate: false, user: 'admin', ...change },
+        'user',
+      );
+    return status('audit', session);
+  };
+  equal(await set({ isSuper: false }, { isSuper: true }), 200);
+  equal(await set({ isEnabled: false }, { isEnabled: true }), 401);
+});
+
 test('a token works as a bearer token and for signing in, until it expires', async (t) => {
   const { broker, signIn, status } = await openPage(t);
   const { token } = await broker.serve(

@@ -36,6 +36,11 @@ const NOT_SHOWN = [
   'application/json; charset=utf-8',
   'topic {}',
   'operations {}',
+  'heads {}',
+  'disk full',
+  // The subject of a finding, which is made of names.
+  '{} in {}',
+  '{} and {} more',
   'nobody has this secret',
   '{} by {}',
   // Its reason has the value `fromGroup`.

@@ -15,7 +15,7 @@ const SOURCES = {
   'src/replica/': 'two-site-stall.ts',
   'src/node/': 'broker/security/node-access.ts',
   'src/client/':
-    'every-group.ts short-reason.ts call-outcome.ts call-client.ts call-stream.ts cluster-account.ts cluster-audit.ts cluster-status.ts',
+    'every-group.ts short-reason.ts call-outcome.ts call-client.ts call-stream.ts cluster-account.ts cluster-audit.ts cluster-checks.ts cluster-status.ts machine-risks.ts every-node.ts',
 };
 
 /** These can fail a request of the page too, and have no other sentence for it. */

@@ -18,6 +18,9 @@ const DAY = { topic, group, day: 'today' };
 const QUESTIONS: { readonly [N in keyof Questions]: Questions[N]['asks'] } = {
   session: {},
   overview: {},
+  checks: {},
+  heads: { name: group },
+  queued: { topic, brokerGroup, queueId: '0', queueOffset: '0' },
   totals: {},
   waiting: {},
   settings: {},

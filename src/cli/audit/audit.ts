@@ -1,8 +1,8 @@
 /** `mq-raft audit list|verify|export`: the refused requests and operator changes that a node has recorded. */
 
 import { type Command, Option } from 'commander';
-import { chosenGroups } from '../../client/admin-client.ts';
 import { clusterAudit } from '../../client/cluster-audit.ts';
+import { clusterStatus } from '../../client/cluster-status.ts';
 import { nodeLabel } from '../../client/every-node.ts';
 import { AUDIT_KINDS, type AuditQuery } from '../../protocol/requests/audit.ts';
 import type { AuditRecord } from '../../protocol/security/audit-chain.ts';
@@ -88,7 +88,8 @@ async function listRecords(
   { brokerGroup, client, environment, note, output, print, signal }: Invocation,
   { find = '', only = '' }: Partial<AuditQuery>,
 ): Promise<CliExit> {
-  const groups = await chosenGroups(client().directory, brokerGroup.brokerGroup);
+  // The name servers forget a node that is down, and its trail would be missing without a word.
+  const { groups } = await clusterStatus(client(), signal, brokerGroup.brokerGroup);
   const audit = await clusterAudit(client(), groups, { find, only }, signal);
   const exit = audit.problems.length === 0 ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
   if (output === 'json') {

@@ -1,7 +1,13 @@
 /** A plan and its checks. Each step shows its quorums and how many failures the group survives while it runs. */
 import { remainingText } from '../../base/task-progress.ts';
 import type { ChangedResponse, JoinTicket } from '../../protocol/admin/admin.ts';
-import type { Check, Plan, PlanStep, QuorumArithmetic } from '../../protocol/admin/admin-plan.ts';
+import type {
+  Check,
+  Finding,
+  Plan,
+  PlanStep,
+  QuorumArithmetic,
+} from '../../protocol/admin/admin-plan.ts';
 import { isLocated, locationFlags } from '../../protocol/requests/sites.ts';
 import { shellWord } from '../invocation/command-words.ts';
 import { jsonLine } from '../output/json.ts';
@@ -120,9 +126,6 @@ function failuresText(tolerates: number): string {
 function toleranceStyle(tolerates: number): Style {
   return tolerates <= 0 ? 'bad' : 'dim';
 }
-
-/** A check whose subject may also be a machine or broker groups. */
-export type Finding = Omit<Check, 'subject'> & { readonly subject: string | null };
 
 export function checksText(checks: readonly Finding[], columns: number, paint: Paint): string {
   const count = (verdict: Check['verdict']) =>

@@ -1,6 +1,6 @@
 /** A plan counts the nodes that may fail. That misleads if voters share a machine, so the plan then names the machines. */
 import { machineOf } from '../../base/machine.ts';
-import { lossText, stoppedByLoss } from '../../client/machine-risks.ts';
+import { lossPhrase, stoppedByLoss } from '../../client/machine-risks.ts';
 import type { AdminChange } from '../../protocol/admin/admin.ts';
 import type { Plan } from '../../protocol/admin/admin-plan.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -25,5 +25,5 @@ export async function sharedMachinesText(
   const { size } = new Set(members.map(({ raftAddress }) => machineOf(raftAddress)));
   if (size < 2 || size === members.length) return '';
   const stopped = stoppedByLoss([{ ...report, voters, outgoing: [], members }]);
-  return `Afterwards, voters share a machine: ${printable(lossText(stopped))}.\n`;
+  return `Afterwards, voters share a machine: ${printable(lossPhrase(stopped).message)}.\n`;
 }

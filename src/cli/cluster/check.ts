@@ -1,12 +1,14 @@
-/** `mq-raft check`: each broker group judges itself, and the command line judges the machines. */
+/** `mq-raft check`: shows the judgement of client/cluster-checks.ts. */
 import type { Command } from 'commander';
-import type { MachineStatus } from '../../client/machines.ts';
+import { judgeCluster } from '../../client/cluster-checks.ts';
+import type { Seen } from '../../client/machines.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
+import type { Finding } from '../../protocol/admin/admin-plan.ts';
 import { allChecksOf, type CheckReport } from '../../protocol/admin/admin-report.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import { askGroup } from '../change/admin-question.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
-import { checksText, type Finding } from '../change/plan-output.ts';
+import { checksText } from '../change/plan-output.ts';
 import { inEachGroup, severalGroups } from '../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -14,14 +16,13 @@ import type { Verb } from '../invocation/verb.ts';
 import { withBrokerGroup } from '../output/json.ts';
 import { contextChecks } from './context-check.ts';
 import { adviceTexts, checkReportJson, checkReportText } from './doctor-output.ts';
-import { type GroupCheck, machineChecks, mergedChecks } from './machines/machine-checks.ts';
 import { lossLines, machineLines } from './machines/machines-output.ts';
 import { lookAtCluster } from './status.ts';
 
 export const checkVerb: Verb = {
   name: 'check',
   short: 'check',
-  description: 'check quorum margin, machines, zones, disks, clocks, versions, repairs',
+  description: 'check quorum margin, machines, name servers, disks, clocks, versions',
   help: `Exit code 8 when a check has failed. What several brokers report alike is one
 finding; --broker-group shows the nodes and all findings of one broker group.
 
@@ -40,39 +41,36 @@ Examples:
 async function checkOne(invocation: Invocation): Promise<CliExit> {
   const { environment, output, paint, print } = invocation;
   const report = await reportOf(invocation);
-  // The disks of one broker group are among its own checks.
-  const ofMachines = machineChecks(await machinesSeen(invocation)).filter(
-    ({ id }) => id === 'machineLoss',
-  );
-  const { columns } = environment.stdout;
+  const seen = await seenOf(invocation);
+  const judged = judgeCluster(seen, new Map([[seen.status.groups[0]?.group ?? '', report]]));
+  const { findings } = judged;
   print(
     output === 'json'
-      ? checkReportJson(report, ofMachines)
-      : checkReportText(report, ofMachines, columns, paint),
+      ? checkReportJson(report, judged, isHealthy(findings))
+      : checkReportText(report, findings, environment.stdout.columns, paint),
   );
-  return exitOf(allChecksOf(report));
+  return isHealthy(findings) ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
 }
 
 async function checkAll(invocation: Invocation): Promise<CliExit> {
   const { environment, output, paint, print } = invocation;
   const reports = new Map<string, CheckReport>();
-  const [machines] = await Promise.all([
-    machinesSeen(invocation),
+  const [seen] = await Promise.all([
+    seenOf(invocation),
     inEachGroup(invocation, {}, async (one) => {
       reports.set(one.brokerGroup.brokerGroup ?? '', await reportOf(one));
       return CLI_EXIT.ok;
     }),
   ]);
   const ordered = [...reports].sort(([a], [b]) => (a < b ? -1 : 1));
-  const checks = ordered.flatMap(([group, report]) =>
-    allChecksOf(report).map((check): GroupCheck => ({ ...check, group })),
-  );
-  const ofMachines = machineChecks(machines, checks);
-  const findings = [...ofMachines, ...mergedChecks(machines, checks)];
+  const judged = judgeCluster(seen, reports);
+  const [{ findings }, { machines }] = [judged, seen];
   const { columns } = environment.stdout;
   if (output === 'json') {
     for (const [group, report] of ordered)
-      print(withBrokerGroup(checkReportJson(report, ofMachines), group));
+      print(
+        withBrokerGroup(checkReportJson(report, judged, isHealthy(allChecksOf(report))), group),
+      );
   } else if (findings.length > 0) {
     const head = [
       ...machineLines(machines, columns, paint),
@@ -82,20 +80,20 @@ async function checkAll(invocation: Invocation): Promise<CliExit> {
     const above = head.length === 0 ? '' : `${head.join('\n')}\n\n`;
     print(above + checksText(findings, columns, paint) + [...advice].join(''));
   }
-  return exitOf(findings);
+  return isHealthy(findings) ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
 }
 
-function exitOf(findings: readonly Finding[]): CliExit {
-  return findings.some(({ verdict }) => verdict === 'failed') ? CLI_EXIT.unhealthy : CLI_EXIT.ok;
+function isHealthy(findings: readonly Finding[]): boolean {
+  return findings.every(({ verdict }) => verdict !== 'failed');
 }
 
-async function machinesSeen(invocation: Invocation): Promise<readonly MachineStatus[]> {
+async function seenOf(invocation: Invocation): Promise<Seen> {
   try {
-    return (await lookAtCluster(invocation)).machines;
+    return await lookAtCluster(invocation);
   } catch (error) {
     // The checks of the broker groups meet the same obstacle, and report it.
     if (!(error instanceof BrokerError) && !(error instanceof NoNodesKnown)) throw error;
-    return [];
+    return { status: { groups: [], nameServers: [] }, reports: [], machines: [] };
   }
 }
 

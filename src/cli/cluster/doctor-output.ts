@@ -1,4 +1,6 @@
 /** Results of `cluster check`, and the health reports of nodes. */
+import type { Judgement } from '../../client/cluster-checks.ts';
+import type { Finding } from '../../protocol/admin/admin-plan.ts';
 import {
   allChecksOf,
   type CheckReport,
@@ -6,7 +8,7 @@ import {
   type MemberHealth,
   type NodeHealth,
 } from '../../protocol/admin/admin-report.ts';
-import { checkJson, checkLines, checksText, type Finding } from '../change/plan-output.ts';
+import { checkJson, checkLines, checksText } from '../change/plan-output.ts';
 import { zoneText } from '../member/members-output.ts';
 import { jsonLine } from '../output/json.ts';
 import { sizeText } from '../output/log-words.ts';
@@ -34,11 +36,11 @@ const COLUMNS: readonly Column[] = [
 
 export function checkReportText(
   report: CheckReport,
-  ofMachines: readonly Finding[],
+  findings: readonly Finding[],
   columns: number,
   paint: Paint,
 ): string {
-  const checks = checksText([...allChecksOf(report), ...ofMachines], columns, paint);
+  const checks = checksText(findings, columns, paint);
   return `${healthLines(report.members, columns, paint).join('\n')}\n\n${checks}${adviceTexts(report, columns, paint).join('')}`;
 }
 
@@ -114,14 +116,17 @@ function msText(ms: number | null): string {
   return ms === null ? '-' : durationText(ms);
 }
 
-export function checkReportJson(report: CheckReport, ofMachines: readonly Finding[]): string {
-  const checks = allChecksOf(report);
-  const isHealthy = checks.every(({ verdict }) => verdict !== 'failed');
+export function checkReportJson(
+  report: CheckReport,
+  { ofCluster, ofMachines }: Judgement,
+  isHealthy: boolean,
+): string {
   return jsonLine({
     kind: 'check',
     healthy: isHealthy,
-    checks: checks.map(checkJson),
+    checks: allChecksOf(report).map(checkJson),
     machineChecks: ofMachines.map(checkJson),
+    clusterChecks: ofCluster.map(checkJson),
     nodes: report.members.map(memberHealthJson),
   });
 }

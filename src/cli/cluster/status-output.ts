@@ -1,10 +1,11 @@
 /** The state of a cluster as text and as JSON. */
 
 import { type TaskReport, taskText } from '../../base/task-progress.ts';
+import { isJoining } from '../../client/cluster-checks.ts';
 import type { ClusterStatus, GroupStatus, MemberStatus } from '../../client/cluster-status.ts';
 import { NO_NODE_REGISTERED } from '../../client/every-node.ts';
 import { failuresSurvived } from '../../client/failures-survived.ts';
-import type { MachineStatus } from '../../client/machines.ts';
+import type { Seen } from '../../client/machines.ts';
 import { lagOf, leaderOf, type NodeState, shownState, stateOf } from '../../client/node-state.ts';
 import { sitesStatusOf } from '../../client/sites-status.ts';
 import type { MembersReport } from '../../protocol/admin/admin-report.ts';
@@ -35,13 +36,6 @@ import {
 } from '../output/text.ts';
 import { lossLines, machineJson, machineLines } from './machines/machines-output.ts';
 import { standbyJson, standbyLines } from './standby-output.ts';
-
-export interface Seen {
-  readonly status: ClusterStatus;
-  /** In the order of the broker groups. */
-  readonly reports: readonly (MembersReport | null)[];
-  readonly machines: readonly MachineStatus[];
-}
 
 export function isHealthy({ groups }: ClusterStatus): boolean {
   return groups.every((group) => group.leader !== null && !sitesStatusOf(group)?.stall);
@@ -97,9 +91,8 @@ export function nameServerLines(all: ClusterStatus['nameServers'], paint: Paint)
   return seen.length === 0 ? [] : [`name servers  ${seen.join(', ')}`];
 }
 
-/** A new broker group refuses every user until it has copied them. */
-export function isJoining({ leader, nodes }: GroupStatus): boolean {
-  return leader === null && nodes.some(({ reason }) => reason?.code === 'noUsersYet');
+export function drainedOf(members: MembersReport | null): readonly string[] {
+  return members?.members.flatMap(({ isDrained, nodeId }) => (isDrained ? nodeId : [])) ?? [];
 }
 
 /** What stands below the table of a broker group's nodes. */
@@ -121,12 +114,16 @@ function groupLines(
   paint: Paint,
 ): readonly string[] {
   const leader = leaderOf(group);
-  const rows = group.nodes.map((node) => rowOf(node, leader));
+  const drained = drainedOf(members);
+  const rows = group.nodes.map((node) => rowOf(node, leader, drained.includes(node.nodeId)));
   const who =
     leader === null
       ? paint('no leader: nothing can be sent or received', 'bad')
       : `leader ${leader.nodeId} in term ${leader.term}`;
-  const errors = remarkLines(group, columns, paint);
+  const errors = [
+    ...drained.map((nodeId) => `  ${nodeId}: drained, until: mq-raft undrain ${nodeId}`),
+    ...remarkLines(group, columns, paint),
+  ];
   const title =
     group.group === '' ? 'broker group unknown' : `broker group ${group.group} of ${group.cluster}`;
   if (rows.length === 0) return [`${title}, ${paint(NO_NODE_REGISTERED, 'bad')}`];
@@ -265,10 +262,13 @@ function isoTime({ expiresAtMs }: CertificateReport): string {
   return new Date(expiresAtMs).toISOString();
 }
 
-function rowOf(node: MemberStatus, leader: NodeReport | null): readonly Cell[] {
+function rowOf(node: MemberStatus, leader: NodeReport | null, isDrained: boolean): readonly Cell[] {
   const { report } = node;
   const state = shownState(node, leader);
-  const stateCell = cell(stateText(state, report), state === 'ready' ? 'good' : 'bad');
+  const stateCell =
+    state === 'ready' && isDrained
+      ? cell('drained', 'accent')
+      : cell(stateText(state, report), state === 'ready' ? 'good' : 'bad');
   if (report === null) {
     return [cell(node.nodeId), ...Array.from({ length: 8 }, () => cell('-', 'dim')), stateCell];
   }
@@ -315,7 +315,10 @@ export function statusJson({ status: { groups, nameServers }, reports, machines 
         sites: sitesJson(sitesStatusOf(group)),
         standby: standbyJson(leader?.standby),
         archive: leader?.archive ?? null,
-        nodes: group.nodes.map((node) => nodeJson(node, leader)),
+        nodes: group.nodes.map((node) => ({
+          ...nodeJson(node, leader),
+          isDrained: members && drainedOf(members).includes(node.nodeId),
+        })),
       };
     }),
     machines: machines.map(machineJson),

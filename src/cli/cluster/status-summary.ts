@@ -1,4 +1,5 @@
 /** `status` of many broker groups on one screen: what is wrong, then a line for each machine and each group. */
+import { isJoining, listed, machineChecks } from '../../client/cluster-checks.ts';
 import type { GroupStatus } from '../../client/cluster-status.ts';
 import { NO_NODE_REGISTERED } from '../../client/every-node.ts';
 import { failuresSurvived } from '../../client/failures-survived.ts';
@@ -7,6 +8,7 @@ import {
   hasNode,
   type MachineStatus,
   type PlacedNode,
+  type Seen,
 } from '../../client/machines.ts';
 import { lagOf, leaderOf, shownState } from '../../client/node-state.ts';
 import { sitesStatusOf } from '../../client/sites-status.ts';
@@ -27,9 +29,8 @@ import {
   printable,
   rightColumns,
 } from '../output/text.ts';
-import { listed, machineChecks } from './machines/machine-checks.ts';
 import { lossLines, machineLines } from './machines/machines-output.ts';
-import { isJoining, nameServerLines, remarkLines, type Seen } from './status-output.ts';
+import { drainedOf, nameServerLines, remarkLines } from './status-output.ts';
 
 /** Fewer broker groups fit a screen with all their nodes. */
 export const SUMMARY_GROUPS_MIN = 3;
@@ -135,6 +136,7 @@ function stateCell(group: GroupStatus, members: MembersReport | null): Cell {
     return isJoining(group) ? cell('joining', 'accent') : cell('NO LEADER', 'bad');
   const unready = group.nodes.find((node) => shownState(node, leader) !== 'ready');
   if (unready !== undefined) return cell(`${unready.nodeId} ${shownState(unready, leader)}`, 'bad');
-  const action = members?.lock?.action;
+  const drained = drainedOf(members);
+  const action = members?.lock?.action ?? (drained[0] && `${drained.join(', ')} drained`);
   return action === undefined ? cell('ready', 'good') : cell(printable(action), 'accent');
 }

@@ -167,6 +167,7 @@ test('status -o json has the version and 64-bit numbers as strings', async () =>
     nameConflict: null,
     transactions: null,
     certificate: null,
+    isDrained: null,
   });
   deepEqual(status.nameServers, [{ address: '127.0.0.1:9876', reachable: true }]);
 });

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { mapBounded } from '../../base/map-bounded.ts';
 import { clusterStatus, type GroupStatus } from '../../client/cluster-status.ts';
 import { GROUPS_AT_ONCE_MAX, STATUS_TIMEOUT_MS } from '../../client/limits.ts';
-import { machinesOf } from '../../client/machines.ts';
+import { machinesOf, type Seen } from '../../client/machines.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { AdminError } from '../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../protocol/admin/admin-report.ts';
@@ -13,7 +13,7 @@ import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import type { Verb } from '../invocation/verb.ts';
-import { isHealthy, isReachable, type Seen, statusJson, statusText } from './status-output.ts';
+import { isHealthy, isReachable, statusJson, statusText } from './status-output.ts';
 import { SUMMARY_GROUPS_MIN, summaryText } from './status-summary.ts';
 
 interface StatusFlags {

@@ -3,6 +3,7 @@
 import type { Located } from '../../client/every-group.ts';
 import type { GroupDescription } from '../../protocol/broker-api.ts';
 import type { DiscardPlan } from '../../protocol/requests/discards.ts';
+import { hasOwnLetters } from '../../protocol/unreplayed.ts';
 import { planJson } from '../output/discards.ts';
 import { jsonLine } from '../output/json.ts';
 import {
@@ -73,10 +74,6 @@ export function ownText(group: GroupDescription): string {
   const topicCount = new Set(group.queues.map(({ topic }) => topic)).size;
   const letters = hasOwnLetters(group) ? (group.deadLetters?.messageCount ?? 0) : 0;
   return `offsets in ${plural(topicCount, 'topic')} and ${plural(letters, 'dead letter')}`;
-}
-
-function hasOwnLetters({ group, deadLetterTopic }: GroupDescription): boolean {
-  return deadLetterTopic === null || deadLetterTopic === `%DLQ%${group}`;
 }
 
 /** Names a custom dead-letter topic, because other groups may share it. */

@@ -90,6 +90,18 @@ test('the check shows the broker groups that answer, and names a silent one', as
   match(said, /^(.* \.\.\.\n)*error: .*: incomplete, without broker group broker-b\n/);
 });
 
+for (const groupCount of [1, 3]) {
+  test(`status and check of ${groupCount} broker groups show a drain`, async () => {
+    const cluster = new SharedMachines(groupCount);
+    cluster.nodes[2]!.drainedAtMs = 0;
+    match((await cluster.run('status')).text, /a3 .*drained$/m);
+    const [{ nodes }] = JSON.parse((await cluster.run('status', '-o', 'json')).text).groups;
+    deepEqual([nodes[1].isDrained, nodes[2].isDrained], [false, true]);
+    const { exit, text } = await cluster.run('check');
+    deepEqual([exit, findingsIn(text)], [CLI_EXIT.ok, ['nobodyDrained of broker-a']]);
+  });
+}
+
 test('two voters of a lone broker group on one machine are a finding', async () => {
   const cluster = new SharedMachines(1, [FIRST, FIRST, THIRD]);
   match(

@@ -54,7 +54,7 @@ export function groupText({ attempt, clientId, state, visibleAtMs }: MessageInGr
     case 'inFlight':
       return `attempt ${attempt} by ${clientId || '?'}, redelivery at ${timeText(visibleAtMs)}`;
     case 'passed':
-      return 'done: acknowledged, filtered out or a dead letter';
+      return 'passed: acknowledged, skipped, filtered or a dead letter';
   }
 }
 

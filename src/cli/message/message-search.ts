@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander';
 import { parseSize } from '../../base/quantities.ts';
+import { restOfNamedMs } from '../../base/range-end.ts';
 import { GIB } from '../../base/sizes.ts';
 import type { Located } from '../../client/every-group.ts';
 import { readTrace } from '../../client/read-trace.ts';
@@ -177,7 +178,7 @@ function rangeOf(text: string, nowMs: number): Pick<Query, 'fromMs' | 'toMs'> {
   const [, from = text, to = ''] = /^(.*?)\.\.(.*)$/.exec(text) ?? [];
   const fromMs = from.trim() === '' ? 0 : parsePastTime('--time', from, nowMs);
   if (to.trim() === '') return { fromMs };
-  const toMs = parsePastTime('--time', to, nowMs);
+  const toMs = parsePastTime('--time', to, nowMs) + restOfNamedMs(to);
   if (fromMs <= toMs) return { fromMs, toMs };
   throw usageError(`--time '${text}' ends before it begins`, 'give the earlier time first: 2h..1h');
 }

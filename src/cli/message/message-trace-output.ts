@@ -95,7 +95,7 @@ function detailsOf(each: TraceEvent, ownTopic: string, timeOf: (atMs: number) =>
     case 'blocked':
       return 'behind an earlier one of its message group';
     case 'passed':
-      return `${where}offset moved past it`;
+      return `${where}${detail === 'reset' ? 'skipped by a reset' : 'offset moved past it'}`;
     case 'rewound':
       return `${where}offset moved back before it`;
     case 'sentBack':

@@ -14,6 +14,7 @@ export const inputZh: Readonly<Record<keyof typeof INPUT, string>> = {
   mustBeNumber: '须为数字<unit>',
   mustBeWhole: '须为整数<unit>',
   ofUnit: '（单位：{unit}）',
+  mustHaveNoPoint: '不能带小数点，因为它也可能是千位分隔符',
   mustNotBeNegative: '不能为负数',
   mustBeAtLeast: '不能小于 {min}',
   mustBeAtMost: '不能大于 {max}',

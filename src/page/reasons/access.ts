@@ -88,6 +88,8 @@ export const accessZh: Readonly<Record<keyof typeof ACCESS, string>> = {
   pageOutdated: '页面加载后节点已重启。请刷新页面。',
   noSuchQuestion: '不存在查询 {name}',
   noSuchChange: '不存在变更 {name}',
+  changeTooLarge: '输入的内容过长：页面的一个请求最多 {size}。',
+  testBodyLong: '测试消息最多 {lengthMax} 个字符。更大的消息请用 `mq-raft send` 发送。',
   changeNotObject: '变更须是 JSON 对象',
   formInvalid: '请求无效：<problems>。',
 };

@@ -6,6 +6,7 @@
 import type { Code } from '../../protocol/failures/reasons.ts';
 import { archiveZh } from '../phrases/archive.ts';
 import { changesZh } from '../phrases/changes.ts';
+import { clusterZh } from '../phrases/cluster.ts';
 import { healthZh } from '../phrases/health.ts';
 import { inputZh } from '../phrases/input.ts';
 import { plansZh } from '../phrases/plans.ts';
@@ -28,6 +29,7 @@ export const WORDINGS: Readonly<Record<Code, string>> = {
   ...sendsZh,
   ...topicsZh,
   ...changesZh,
+  ...clusterZh,
   ...healthZh,
   ...sqlZh,
   ...inputZh,

@@ -1,10 +1,10 @@
-/** What an operator should look at: failed nodes, and messages at risk. */
+/** What an operator should look at: what the checks have found, and messages at risk. */
 
 import type { VNode } from 'preact';
-import { explainedNodes, hasNode } from '../../client/machines.ts';
+import type { CheckId, Finding } from '../../protocol/admin/admin-plan.ts';
 import type { Backlog, Outlook } from '../../protocol/requests/outlook.ts';
-import { unreplayedOf } from '../../protocol/unreplayed.ts';
-import type { BrokerGroupView, MachineStatus, Totals } from '../api.ts';
+import { hasOwnLetters, unreplayedOf } from '../../protocol/unreplayed.ts';
+import type { Totals } from '../api.ts';
 import type { Subject } from '../api-cluster.ts';
 import { useAnswer } from '../ask.ts';
 import { durationText, failureText, sizeText } from '../format.ts';
@@ -12,7 +12,6 @@ import { useWords } from '../language.ts';
 import { Answered, Foreign } from '../parts.tsx';
 import { linkTo } from '../place.ts';
 import type { Words } from '../words.ts';
-import { toneOf } from './group-safety.tsx';
 
 interface Item {
   readonly text: string;
@@ -22,27 +21,26 @@ interface Item {
 const PERIOD_MS = 10_000;
 /** Most items shown for each kind of warning. */
 const ITEMS_MAX = 5;
+/** The items about messages say the same, and link to the place of the remedy. */
+const OF_MESSAGES: readonly CheckId[] = ['expiringMessages', 'heldLog', 'decidedTransactions'];
 
 /** @param messaging adds the transactions and dead letters of the whole cluster */
 export function Attention({
-  brokerGroups = [],
-  machines = [],
+  findings = [],
+  isLeaderless = false,
   messaging = null,
   subject: { group, topic } = {},
 }: {
   readonly subject?: Subject;
-  readonly brokerGroups?: readonly BrokerGroupView[];
-  readonly machines?: readonly MachineStatus[];
+  readonly findings?: readonly Finding[];
+  readonly isLeaderless?: boolean;
   readonly messaging?: Totals['messaging'];
 }): VNode {
   const words = useWords();
   const live = useAnswer('outlook', topic === undefined ? {} : { topic }, PERIOD_MS);
-  const isLeaderless =
-    brokerGroups.length > 0 && brokerGroups.every(({ leader }) => leader === null);
   const isFailed = !isLeaderless && live.error !== null;
   const items = [
-    ...machineItems(machines, words),
-    ...brokerGroupItems(brokerGroups, machines, words),
+    ...findingItems(findings, words),
     ...(live.answer === null ? [] : outlookItems(live.answer, group, words)),
     ...totalItems(messaging, words),
   ];
@@ -71,43 +69,15 @@ function counted(count: number, textOf: (count: number) => string, href: string)
   return count <= 0 ? [] : [{ text: textOf(count), href }];
 }
 
-function machineItems(machines: readonly MachineStatus[], words: Words): readonly Item[] {
-  return machines
-    .flatMap(({ disks, isDown, machine, nodes }) => [
-      ...(isDown ? [words.machines.down(machine, nodes.length)] : []),
-      ...disks
-        .filter(({ room }) => room.level === 'full')
-        .map((disk) => words.machines.full(machine, disk.nodes.length)),
-    ])
-    .map((text) => ({ text, href: linkTo('operations') }));
-}
-
-function brokerGroupItems(
-  brokerGroups: readonly BrokerGroupView[],
-  machines: readonly MachineStatus[],
-  words: Words,
-): readonly Item[] {
-  const explained = explainedNodes(machines);
-  const { common, safety } = words;
-  const items = brokerGroups.flatMap(
-    ({ archive, group, nameConflict, nodes, paused, pausedReason }) => {
-      const failed = nodes.filter(
-        (node) => toneOf(node) === 'bad' && !hasNode(explained, group, node.nodeId),
-      );
-      const notices = [
-        paused &&
-          `${safety.paused} ${failureText({ message: paused, reason: pausedReason }, words)}`,
-        archive?.isBehind && `${safety.archive} ${failureText(archive, words)}`,
-        nameConflict,
-      ];
-      return [
-        ...failed.map(({ nodeId, state }) =>
-          safety.failedNode(nodeId, group, safety.states[state]),
-        ),
-        ...notices.flatMap((text) => (text ? `${group}: ${text}` : [])),
-      ].map((text) => ({ text, href: linkTo('operations', '', { group }) }));
-    },
-  );
+function findingItems(findings: readonly Finding[], words: Words): readonly Item[] {
+  const { codes, common } = words;
+  const items = findings
+    .filter(({ id }) => !OF_MESSAGES.includes(id))
+    .map(({ id, observed: message, observedReason: reason, subject }) => {
+      const title = [codes.checks[id] ?? id, ...(subject === null ? [] : [subject])].join(' · ');
+      const text = common.labelled(title, failureText({ message, reason }, words));
+      return { text, href: linkTo('operations') };
+    });
   return [
     ...items.slice(0, ITEMS_MAX),
     ...counted(items.length - ITEMS_MAX, common.more, linkTo('operations')),
@@ -153,7 +123,10 @@ function totalItems(messaging: Totals['messaging'], words: Words): readonly Item
     ...counted(strandedCount, safety.stranded, linkTo('waiting')),
     ...failing.map((row) => {
       const ago = common.ago(durationText(atMs - (row.deadLetters?.lastAtMs ?? 0), words));
-      const text = safety.failing(row.group, unreplayedOf(row), ago);
+      const owner = hasOwnLetters(row)
+        ? row.group
+        : safety.letterTopic(row.deadLetterTopic ?? '', row.group);
+      const text = safety.failing(owner, unreplayedOf(row), ago);
       return { text, href: linkTo('letters', row.group) };
     }),
     ...counted(failingCount - failing.length, safety.moreFailing, linkTo('letters')),

@@ -1,16 +1,24 @@
-/** Lists the checks of a broker group, with their remedies. */
+/** Lists checks, with their remedies. */
 import type { VNode } from 'preact';
-import type { Check } from '../../protocol/admin/admin-plan.ts';
+import type { Finding } from '../../protocol/admin/admin-plan.ts';
+import { useAnswer } from '../ask.ts';
 import { useWords } from '../language.ts';
 import { Mark, Said, type Tone } from '../parts.tsx';
 
-const TONES: Readonly<Record<Check['verdict'], Tone>> = {
+const TONES: Readonly<Record<Finding['verdict'], Tone>> = {
   ok: 'good',
   warning: 'warn',
   failed: 'bad',
 };
 
-export function CheckList({ checks }: { readonly checks: readonly Check[] }): VNode {
+/** A check asks every node. */
+const PERIOD_MS = 5_000;
+
+export function useChecks() {
+  return useAnswer('checks', {}, PERIOD_MS);
+}
+
+export function CheckList({ checks }: { readonly checks: readonly Finding[] }): VNode {
   const { codes, operations } = useWords();
   return (
     <ul class="checks" aria-label={operations.checks}>

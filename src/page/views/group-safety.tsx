@@ -2,10 +2,13 @@
 import type { VNode } from 'preact';
 import { percentOf, type TaskReport } from '../../base/task-progress.ts';
 import { isRefusingSends } from '../../protocol/requests/standby.ts';
-import type { BrokerGroupView, NodeRow, Overview } from '../api.ts';
+import type { BrokerGroupView, Checks, NodeRow, Overview } from '../api.ts';
+import type { Live } from '../ask.ts';
 import { countText, durationText, msText, sizeText } from '../format.ts';
 import { useWords } from '../language.ts';
+import { NodeLink } from '../other-nodes.tsx';
 import { type Column, Foreign, Mark, Said, Table, type Tone } from '../parts.tsx';
+import { linkTo } from '../place.ts';
 import type { Words } from '../words.ts';
 import { lossSentence } from './machines.tsx';
 import { Survival } from './survival.tsx';
@@ -46,7 +49,7 @@ function verdictOf(group: BrokerGroupView, { safety, sites }: Words): Verdict {
 }
 
 const VERDICTS_MAX = 3;
-const WORST_FIRST: readonly Tone[] = ['bad', 'warn', 'good'];
+const WORST_FIRST: readonly Tone[] = ['bad', 'warn', 'quiet', 'good'];
 
 /** More broker groups are counted in a sentence, and their cards are folded. */
 const GROUPS_NAMED_MAX = 2;
@@ -57,8 +60,21 @@ function worstFirst(groups: readonly BrokerGroupView[], words: Words) {
     .sort((a, b) => WORST_FIRST.indexOf(a.tone) - WORST_FIRST.indexOf(b.tone));
 }
 
+/** What `mq-raft check` says, in one sentence. */
+function checksVerdict({ answer, error }: Live<Checks>, { safety }: Words): Omit<Verdict, 'why'> {
+  if (answer === null || error !== null) return { tone: 'quiet', sentence: safety.unchecked };
+  const failedCount = answer.open.filter(({ verdict }) => verdict === 'failed').length;
+  const warnedCount = answer.open.length - failedCount;
+  const tone = failedCount > 0 ? 'bad' : warnedCount > 0 ? 'warn' : 'good';
+  return { tone, sentence: safety.checked(failedCount, warnedCount) };
+}
+
 /** The sentences of the broker groups that are worst off. Groups in the same state share one. */
-export function Verdicts({ groups, machines }: Pick<Overview, 'groups' | 'machines'>): VNode {
+export function Verdicts({
+  checks,
+  groups,
+  machines,
+}: Pick<Overview, 'groups' | 'machines'> & { readonly checks: Live<Checks> }): VNode {
   const words = useWords();
   const { safety } = words;
   const verdicts = worstFirst(groups, words);
@@ -68,8 +84,10 @@ export function Verdicts({ groups, machines }: Pick<Overview, 'groups' | 'machin
     .map((key) => verdicts.filter((each) => keyOf(each) === key));
   const restCount = verdicts.length - shown.flat().length;
   const loss = lossSentence(machines, words);
+  const checked = checksVerdict(checks, words);
+  const worst = WORST_FIRST.find((tone) => tone === checked.tone || tone === verdicts[0]?.tone);
   return (
-    <section class={`card safety verdicts ${verdicts[0]?.tone}`}>
+    <section class={`card safety verdicts ${worst}`}>
       {shown.map((alike) => {
         const { sentence, tone } = alike[0]!; // never empty
         const names = alike.map(({ group }) => group.group);
@@ -90,6 +108,10 @@ export function Verdicts({ groups, machines }: Pick<Overview, 'groups' | 'machin
       {verdicts.length === 1 && <p class="why">{verdicts[0]?.why}</p>}
       {loss !== null && <p class="why">{loss}</p>}
       {restCount > 0 && <p class="why">{safety.moreGroups(restCount)}</p>}
+      <p class={`sentence ${checked.tone}`} role="status">
+        <span class="lamp" aria-hidden="true" />
+        <a href={linkTo('operations')}>{checked.sentence}</a>
+      </p>
     </section>
   );
 }
@@ -185,7 +207,7 @@ function nodeColumns(words: Words, hasSites: boolean): readonly Column<NodeRow>[
   return [
     {
       title: safety.node,
-      cell: ({ http, nodeId }) => (http === null ? nodeId : <a href={`//${http}/`}>{nodeId}</a>),
+      cell: (node) => <NodeLink node={node} />,
     },
     {
       title: safety.role,
@@ -222,7 +244,7 @@ function nodeColumns(words: Words, hasSites: boolean): readonly Column<NodeRow>[
   ];
 }
 
-export function toneOf({ state }: NodeRow): Tone {
+function toneOf({ state }: NodeRow): Tone {
   const isPassing = state === 'catching up' || state === 'starting';
   return state === 'ready' ? 'good' : isPassing ? 'warn' : 'bad';
 }
@@ -233,7 +255,10 @@ export function NodeMark({ node }: { readonly node: NodeRow }): VNode {
   const drained = isDrained ? `, ${safety.drained}` : '';
   return (
     <>
-      <Mark tone={toneOf(node)} text={`${safety.states[state]}${drained}`} />
+      <Mark
+        tone={isDrained && state === 'ready' ? 'warn' : toneOf(node)}
+        text={`${safety.states[state]}${drained}`}
+      />
       {why !== '' && (
         <span class="detail">
           <Said text={why} reason={node.reason} />

@@ -1,6 +1,6 @@
 /** Consumer groups and how far they are behind. */
 import type { VNode } from 'preact';
-import { unreplayedOf } from '../../protocol/unreplayed.ts';
+import { hasOwnLetters, unreplayedOf } from '../../protocol/unreplayed.ts';
 import type { GroupRow, LagAge } from '../api.ts';
 import { countText, durationText } from '../format.ts';
 import { useWords } from '../language.ts';
@@ -68,7 +68,7 @@ export function LagNote({ lagAgeMs }: LagAge): VNode | null {
 export function LetterCount({
   row,
 }: {
-  readonly row: Pick<GroupRow, 'group' | 'deadLetters'>;
+  readonly row: Pick<GroupRow, 'group' | 'deadLetters' | 'deadLetterTopic'>;
 }): VNode | string {
   const { groups } = useWords();
   if (row.deadLetters === null) return '0';
@@ -80,8 +80,19 @@ export function LetterCount({
       ) : (
         <Mark tone="bad" text={groups.unreplayed(count)} />
       )}
+      <SharedLetters row={row} />
     </a>
   );
+}
+
+export function SharedLetters({
+  row,
+}: {
+  readonly row: Pick<GroupRow, 'group' | 'deadLetterTopic'>;
+}): VNode | null {
+  const { groups } = useWords();
+  if (hasOwnLetters(row)) return null;
+  return <span class="detail">{groups.inTopic(row.deadLetterTopic ?? '')}</span>;
 }
 
 export function TopicNames({

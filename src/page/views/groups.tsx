@@ -5,7 +5,7 @@ import { groupOfRetryTopic, topicOfLiteHome } from '../../protocol/reserved-topi
 import { Action, Confirmation, useAct } from '../act.tsx';
 import type { GroupView } from '../api.ts';
 import { useAnswer } from '../ask.ts';
-import { countText, durationText } from '../format.ts';
+import { countText, periodText } from '../format.ts';
 import { useWords } from '../language.ts';
 import {
   Answered,
@@ -26,8 +26,8 @@ import { ClientsOf } from './clients.tsx';
 import { Finder } from './finder.tsx';
 import { GroupTable, LagNote, LetterCount, PauseMark } from './group-table.tsx';
 import { LastHour, useHistory } from './last-hour.tsx';
-import { ResetOffset } from './reset-offset.tsx';
-import { Unsubscribe } from './unsubscribe.tsx';
+import { Oldest } from './oldest.tsx';
+import { ResetOffset, Unsubscribe } from './position-changes.tsx';
 
 export function Groups({ place }: { readonly place: Place }): VNode {
   const { groups: groupWords } = useWords();
@@ -145,6 +145,7 @@ function GroupDetails({ view }: { readonly view: GroupView }): VNode {
       )}
       <Attention subject={subject} />
       <GroupFacts queues={queues} view={view} />
+      <Oldest group={consumerGroup.group} />
       <LastHour live={history} rates={['delivered']} />
       <ClientsOf subject={subject} isNeeded={queues.some(({ lag }) => lag > 0)} />
       <section class="card">
@@ -201,9 +202,9 @@ function GroupFacts({
 function backoffText({ group: consumerGroup }: GroupView, words: Words): string {
   if (consumerGroup.retry === null) return words.groups.rocketmqBackoff;
   const { firstMs, lastMs, delaysMs } = consumerGroup.retry;
-  if (delaysMs !== undefined) return delaysMs.map((ms) => durationText(ms, words)).join(', ');
-  const first = durationText(firstMs, words);
-  return firstMs === lastMs ? first : `${first} – ${durationText(lastMs, words)}`;
+  if (delaysMs !== undefined) return delaysMs.map((ms) => periodText(ms, words)).join(', ');
+  const first = periodText(firstMs, words);
+  return firstMs === lastMs ? first : `${first} – ${periodText(lastMs, words)}`;
 }
 
 function queueColumns(words: Words, queues: readonly Queue[]): readonly Column<Queue>[] {

@@ -1,6 +1,6 @@
 /** Dead letters of a group, and their replay. */
 import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { ReplayOutcome } from '../../protocol/broker-api.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import type { LetterPage, LetterView } from '../api.ts';
@@ -10,6 +10,7 @@ import { useWords } from '../language.ts';
 import { Answered, Empty, Foreign, NameLink, Pager, Table, Time } from '../parts.tsx';
 import { linkTo, type Place, stayWith } from '../place.ts';
 import type { Words } from '../words.ts';
+import { SharedLetters } from './group-table.tsx';
 import { Body } from './message-card.tsx';
 
 export function Letters({ place }: { readonly place: Place }): VNode {
@@ -42,7 +43,12 @@ export function Letters({ place }: { readonly place: Place }): VNode {
                 {
                   title: letters.title,
                   isNumber: true,
-                  cell: ({ deadLetters }) => countText(deadLetters?.messageCount ?? 0, words),
+                  cell: (row) => (
+                    <>
+                      {countText(row.deadLetters?.messageCount ?? 0, words)}
+                      <SharedLetters row={row} />
+                    </>
+                  ),
                 },
                 {
                   title: letters.replayed,
@@ -77,7 +83,9 @@ export function LettersOf({ place }: { readonly place: Place }): VNode {
         <Foreign text={consumerGroup} />
       </h1>
       <Answered live={live} silent={live.answer?.silent ?? []}>
-        {(page) => <Page key={page.brokerGroup} group={consumerGroup} page={page} place={place} />}
+        {(page) => (
+          <Page key={JSON.stringify(asks)} group={consumerGroup} page={page} place={place} />
+        )}
       </Answered>
     </>
   );
@@ -92,8 +100,15 @@ interface PageProps {
 function Page({ group: consumerGroup, page, place }: PageProps): VNode {
   const { letters: words } = useWords();
   const { mayChange } = useAct();
-  const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
+  const [ticked, setChosen] = useState<ReadonlySet<string>>(new Set());
   const { before, brokerGroup, brokerGroups, letters } = page;
+  // Only what the operator can see is replayed. Newer letters may have pushed others off the page.
+  const open = letters.filter(({ replayedAtMs }) => replayedAtMs === null).map(keyOf);
+  const chosen = new Set(open.filter((key) => ticked.has(key)));
+  const goEarlier = (): void => stayWith(place, { before: String(before) });
+  // Other consumer groups have filled this part of a shared topic.
+  const isSearching = letters.length === 0 && before !== null;
+  useEffect(() => void (isSearching && goEarlier()), [isSearching, before]);
   const toggle = (key: string): void => {
     const next = new Set(chosen);
     if (!next.delete(key)) next.add(key);
@@ -105,10 +120,16 @@ function Page({ group: consumerGroup, page, place }: PageProps): VNode {
         <GroupChoice chosen={brokerGroup} groups={brokerGroups} place={place} />
       )}
       {mayChange && letters.length > 0 && (
-        <Replay chosen={chosen} group={consumerGroup} page={page} onChoose={setChosen} />
+        <Replay chosen={chosen} group={consumerGroup} open={open} onChoose={setChosen} />
       )}
       {letters.length === 0 ? (
-        <Empty>{words.noneHere}</Empty>
+        <Empty>
+          {isSearching
+            ? words.searching
+            : place.asks['before'] || page.silent.length > 0
+              ? words.noMore
+              : words.noneHere}
+        </Empty>
       ) : (
         <div class="card entries">
           {letters.map((letter) => (
@@ -121,11 +142,18 @@ function Page({ group: consumerGroup, page, place }: PageProps): VNode {
           ))}
         </div>
       )}
-      {before !== null && (
-        <button type="button" onClick={() => stayWith(place, { before: String(before) })}>
-          {words.earlier}
-        </button>
-      )}
+      <div class="buttons start">
+        {Boolean(place.asks['before']) && (
+          <button type="button" onClick={() => stayWith(place, { before: '' })}>
+            {words.newest}
+          </button>
+        )}
+        {before !== null && (
+          <button type="button" onClick={goEarlier}>
+            {words.earlier}
+          </button>
+        )}
+      </div>
     </>
   );
 }
@@ -150,63 +178,61 @@ function Replay({
   chosen,
   group: consumerGroup,
   onChoose,
-  page,
+  open,
 }: {
   readonly chosen: ReadonlySet<string>;
   readonly group: string;
-  readonly page: LetterPage;
+  /** The letters that were not replayed. */
+  readonly open: readonly string[];
   readonly onChoose: (chosen: ReadonlySet<string>) => void;
 }): VNode {
   const { letters: words } = useWords();
   const act = useAct();
-  const [runId, setRunId] = useState<string | null>(null);
+  const [run, setRun] = useState<{ readonly runId: string; readonly keys: typeof chosen } | null>(
+    null,
+  );
   const [outcomes, setOutcomes] = useState<readonly ReplayOutcome[] | null>(null);
-  const open = page.letters.filter(({ replayedAtMs }) => replayedAtMs === null);
-  const replay = async (run: string): Promise<void> => {
+  const replay = async ({ keys, runId }: NonNullable<typeof run>): Promise<void> => {
     const all: ReplayOutcome[] = [];
-    for (const [brokerGroup, offsets] of offsetsByGroup(chosen)) {
+    for (const [brokerGroup, offsets] of offsetsByGroup(keys)) {
       const answer = await act.make('replay', {
         group: consumerGroup,
         brokerGroup,
         offsets,
-        runId: run,
+        runId,
       });
       if (answer === null) return;
       all.push(...answer.outcomes);
     }
     setOutcomes(all);
     onChoose(new Set());
-    setRunId(null);
+    setRun(null);
   };
   return (
     <>
       {outcomes !== null && <Outcomes outcomes={outcomes} />}
       <div class="buttons start">
-        <button
-          type="button"
-          disabled={open.length === 0}
-          onClick={() => onChoose(new Set(open.map(keyOf)))}
-        >
+        <button type="button" disabled={open.length === 0} onClick={() => onChoose(new Set(open))}>
           {words.selectAll}
         </button>
         <button
           type="button"
           class="primary"
           disabled={chosen.size === 0}
-          onClick={() => setRunId(newId())}
+          onClick={() => setRun({ runId: newId(), keys: chosen })}
         >
           {words.replay(chosen.size)}
         </button>
       </div>
-      {runId !== null && (
+      {run !== null && (
         <Confirmation
-          title={words.replay(chosen.size)}
+          title={words.replay(run.keys.size)}
           act={act}
           run={words.run}
-          onRun={() => void replay(runId)}
-          onClose={() => setRunId(null)}
+          onRun={() => void replay(run)}
+          onClose={() => setRun(null)}
         >
-          <p>{words.plan(chosen.size, consumerGroup)}</p>
+          <p>{words.plan(run.keys.size, consumerGroup)}</p>
         </Confirmation>
       )}
     </>

@@ -166,16 +166,26 @@ function Step({
 type Fate = keyof Words['messages']['fates'];
 
 /** Only an acknowledgement is a success. */
-const FATE_LOOKS = { acknowledged: 'done', dead: 'dead', filtered: 'unknown', passed: 'unknown' };
+const FATE_LOOKS = {
+  acknowledged: 'done',
+  dead: 'dead',
+  filtered: 'unknown',
+  passed: 'unknown',
+  reset: 'dead',
+};
 
 /** The state `passed` covers several outcomes, which only the history tells apart. */
 function fateOf(events: readonly TraceEvent[], consumerGroup: string): Fate | null {
-  const own = events.filter(({ group }) => group === consumerGroup).map(({ event }) => event);
+  const own = events
+    .filter(({ group }) => group === consumerGroup)
+    .map(({ detail, event }) => (event === 'passed' && detail === 'reset' ? detail : event));
   const isFate = (event: string | undefined): event is Fate => (event ?? '') in FATE_LOOKS;
   // An offset also moves past a message that has had another outcome.
-  const last = own.findLast((event) => event !== 'passed');
-  if (isFate(last)) return last;
-  return own.at(-1) === 'passed' ? 'passed' : null;
+  const [last, move] = [
+    own.findLast((event) => event !== 'passed' && event !== 'reset'),
+    own.at(-1),
+  ];
+  return isFate(last) ? last : isFate(move) ? move : null;
 }
 
 function GroupState({

@@ -89,7 +89,7 @@ function Opened({ at, topic }: { readonly topic: string; readonly at: string }):
   );
 }
 
-function Found({ id }: { readonly id: string }): VNode {
+export function Found({ id }: { readonly id: string }): VNode {
   const { messages } = useWords();
   const live = useAnswer('find', { id }, PERIOD_MS);
   return (

@@ -1,9 +1,8 @@
-/** The checks of a broker group, its changes with their plans, and its change history. */
+/** The checks of the cluster; a broker group's changes with their plans, and its change history. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { NodeId } from '../../base/units.ts';
 import type { AdminChange } from '../../protocol/admin/admin.ts';
-import type { Check } from '../../protocol/admin/admin-plan.ts';
 import type { AdminEvent } from '../../protocol/admin/admin-report.ts';
 import { useAct } from '../act.tsx';
 import type { Operations as Answer, Overview } from '../api.ts';
@@ -11,10 +10,9 @@ import { useAnswer } from '../ask.ts';
 import { useWords } from '../language.ts';
 import { Answered, Foreign, Mark, Said, Table, Time } from '../parts.tsx';
 import { type Place, stayWith } from '../place.ts';
-import { CheckList } from './check-list.tsx';
+import { CheckList, useChecks } from './check-list.tsx';
 import { PlannedChange } from './planned-change.tsx';
 
-/** A check asks every node. */
 const PERIOD_MS = 10_000;
 
 export function Operations({ place }: { readonly place: Place }): VNode {
@@ -23,6 +21,7 @@ export function Operations({ place }: { readonly place: Place }): VNode {
   return (
     <>
       <h1 tabIndex={-1}>{operations.title}</h1>
+      <Checks />
       <Answered live={live}>
         {(overview) => <OfGroup key={place.asks['group']} overview={overview} place={place} />}
       </Answered>
@@ -55,7 +54,6 @@ function OfGroup({ overview, place }: { readonly overview: Overview; readonly pl
       <Answered live={live}>
         {(answer) => (
           <>
-            <Checks answer={answer} />
             <ChangeForm
               key={answer.group}
               answer={answer}
@@ -70,27 +68,20 @@ function OfGroup({ overview, place }: { readonly overview: Overview; readonly pl
   );
 }
 
-function checksIn(part: unknown): readonly Check[] {
-  if (typeof part !== 'object' || part === null) return [];
-  if (Array.isArray(part)) return part.flatMap(checksIn);
-  // Only checks have a verdict.
-  if ('verdict' in part) return [part as Check];
-  return 'checks' in part ? checksIn(part.checks) : [];
-}
-
-function Checks({ answer }: { readonly answer: Answer }): VNode {
+function Checks(): VNode {
   const { operations } = useWords();
-  // Reports have gained a member for each new kind of check.
-  const all = Object.values(answer.check).flatMap(checksIn);
-  const open = all.filter(({ verdict }) => verdict !== 'ok');
   return (
     <section class="card">
       <h2>{operations.checks}</h2>
-      {open.length === 0 ? (
-        <Mark tone="good" text={operations.allWell(all.length)} />
-      ) : (
-        <CheckList checks={open} />
-      )}
+      <Answered live={useChecks()}>
+        {({ count, open }) =>
+          open.length === 0 ? (
+            <Mark tone="good" text={operations.allWell(count)} />
+          ) : (
+            <CheckList checks={open} />
+          )
+        }
+      </Answered>
     </section>
   );
 }

@@ -1,43 +1,46 @@
 /** The home view: one sentence on the safety of each broker group. */
 
 import type { VNode } from 'preact';
-import type { NodeRow, Overview, Totals } from '../api.ts';
+import type { Checks, Overview, Totals } from '../api.ts';
 import type { History } from '../api-cluster.ts';
 import { type Live, useAnswer } from '../ask.ts';
-import { rateText, timeText } from '../format.ts';
+import { rateText } from '../format.ts';
 import { useWords } from '../language.ts';
-import { Answered, Figure, Mark, Rest, Said, type Tone } from '../parts.tsx';
+import { Answered, Figure, Mark, type Tone } from '../parts.tsx';
 import { linkTo } from '../place.ts';
 import { Attention } from './attention.tsx';
+import { useChecks } from './check-list.tsx';
 import { GroupCards, Verdicts } from './group-safety.tsx';
 import { GroupTable, LagNote } from './group-table.tsx';
 import { LastHour, useHistory } from './last-hour.tsx';
 import { Machines } from './machines.tsx';
 
-/** Nodes that a warning names. */
-const WARNED_MAX = 6;
-
 export function Safety(): VNode {
   const words = useWords();
   const live = useAnswer('overview', {});
   const totals = useAnswer('totals', {});
+  const checks = useChecks();
   const history = useHistory({});
   return (
     <>
       <h1 tabIndex={-1}>{words.safety.title}</h1>
       <Answered live={live}>
-        {(overview) => <Seen overview={overview} totals={totals} history={history} />}
+        {(overview) => (
+          <Seen overview={overview} checks={checks} totals={totals} history={history} />
+        )}
       </Answered>
     </>
   );
 }
 
 function Seen({
+  checks,
   history,
   overview,
   totals,
 }: {
   readonly overview: Overview;
+  readonly checks: Live<Checks>;
   readonly totals: Live<Totals>;
   readonly history: Live<History>;
 }): VNode {
@@ -48,8 +51,12 @@ function Seen({
   return (
     <>
       <div class="summary">
-        <Verdicts groups={groups} machines={machines} />
-        <Attention brokerGroups={groups} machines={machines} messaging={messaging} />
+        <Verdicts groups={groups} machines={machines} checks={checks} />
+        <Attention
+          findings={checks.answer?.open ?? []}
+          isLeaderless={groups.every(({ leader }) => leader === null)}
+          messaging={messaging}
+        />
       </div>
       <div>
         <Answered live={totals} silent={totals.answer?.silent ?? []}>
@@ -57,7 +64,6 @@ function Seen({
         </Answered>
       </div>
       <LagNote lagAgeMs={messaging?.lagAgeMs ?? null} />
-      <SecurityWarnings nodes={groups.flatMap(({ nodes }) => nodes)} />
       <Machines machines={machines} />
       <LastHour live={history} />
       <GroupCards groups={groups} />
@@ -85,36 +91,6 @@ function Seen({
               </span>
             ))}
       </p>
-    </>
-  );
-}
-
-function SecurityWarnings({ nodes }: { readonly nodes: readonly NodeRow[] }): VNode {
-  const { security } = useWords();
-  const open = nodes.filter(({ exposure }) => exposure !== null);
-  const ending = nodes.filter(({ certificateEndsAtMs }) => certificateEndsAtMs !== null);
-  return (
-    <>
-      {open.length > 0 && (
-        <div class="notice warn">
-          <span class="strong">{security.open}</span> {security.remedy}
-          {open.slice(0, WARNED_MAX).map(({ exposure, exposureReason, nodeId, raft }) => (
-            <span class="detail" key={raft}>
-              {nodeId}: <Said text={exposure ?? ''} reason={exposureReason} />
-            </span>
-          ))}
-          <Rest count={open.length} shown={WARNED_MAX} />
-        </div>
-      )}
-      {ending.slice(0, WARNED_MAX).map(
-        ({ certificateEndsAtMs: atMs, nodeId, raft }) =>
-          atMs !== null && (
-            <p class="notice warn" key={raft}>
-              {security.expiring(nodeId, timeText(atMs))}
-            </p>
-          ),
-      )}
-      <Rest count={ending.length} shown={WARNED_MAX} />
     </>
   );
 }

@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { parseTime } from '../../base/quantities.ts';
+import { restOfNamedMs } from '../../base/range-end.ts';
 import type { SearchQuery } from '../api-messages.ts';
 import { useAnswer } from '../ask.ts';
 import { TextField } from '../fields.tsx';
@@ -28,21 +29,25 @@ export function queryOf(place: Place): SearchQuery | null {
   return {
     ...filters,
     ...(fromMs !== null && { fromMs: String(fromMs) }),
-    ...(toMs !== null && { toMs: String(toMs) }),
+    ...(toMs !== null && { toMs: String(toMs + restOfNamedMs(to)) }),
     cursor,
     towards: towards === 'newer' ? towards : 'older',
   };
 }
 
-function localText(text: string): string {
+/** Leaves out the milliseconds that `utcText` would add again. */
+function localText(text: string, isEnd = false): string {
   const atMs = parseTime(text);
-  return atMs === null ? text : preciseTimeText(atMs).replace(/\.000$/, '');
+  if (atMs === null) return text;
+  return isEnd
+    ? preciseTimeText(atMs + restOfNamedMs(text)).replace(/( 23:59:59)?\.999$/, '')
+    : preciseTimeText(atMs).replace(/( 00:00:00)?\.000$/, '');
 }
 
 /** Empty stays empty; null: not a time. */
-function utcText(text: string): string | null {
+function utcText(text: string, isEnd = false): string | null {
   if (text.trim() === '') return '';
-  const atMs = typedTimeMs(text, Math.floor(Date.now() / 1_000) * 1_000);
+  const atMs = typedTimeMs(text, Math.floor(Date.now() / 1_000) * 1_000, isEnd);
   return atMs === null ? null : new Date(atMs).toISOString();
 }
 
@@ -57,10 +62,10 @@ export function SearchForm({
   const [typed, setTyped] = useState({
     ...filters,
     from: localText(filters.from),
-    to: localText(filters.to),
+    to: localText(filters.to, true),
   });
   const topics = useAnswer('topics', { find: typed.topic }, TOPICS_PERIOD_MS);
-  const [from, to] = [utcText(typed.from), utcText(typed.to)];
+  const [from, to] = [utcText(typed.from), utcText(typed.to, true)];
   const submit = (event: Event): void => {
     event.preventDefault();
     if (from === null || to === null) return;

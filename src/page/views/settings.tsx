@@ -103,7 +103,7 @@ function SetValue({ row, onClose }: { readonly row: Row; readonly onClose: () =>
   const run = async (): Promise<void> => {
     const answer = await act.make('settingSet', {
       key,
-      value: String(amount ?? value.trim()),
+      value,
       isDryRun: isPlanDue,
     });
     if (answer !== null && isPlanDue) setPlans(answer.plans);

@@ -4,7 +4,7 @@ import { TOPIC_SETTING_LIST } from '../../protocol/topic-settings.ts';
 import { Action } from '../act.tsx';
 import type { TopicView } from '../api.ts';
 import { useAnswer } from '../ask.ts';
-import { countText, durationText } from '../format.ts';
+import { countText, periodText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Answered, type Column, Facts, Foreign, Head, Rest, Table, Time } from '../parts.tsx';
 import { linkTo } from '../place.ts';
@@ -71,8 +71,8 @@ function TopicDetails({ view }: { readonly view: TopicView }): VNode {
   const messageCount = queues.reduce((sum, queue) => sum + messageCountOf(queue), 0);
   const { maxRetentionMs = 0, minRetentionMs, nextDeliveryAtMs } = topic;
   const retention = [
-    ...(minRetentionMs === 0 ? [] : [topics.keptAtLeast(durationText(minRetentionMs, words))]),
-    ...(maxRetentionMs === 0 ? [] : [topics.keptAtMost(durationText(maxRetentionMs, words))]),
+    ...(minRetentionMs === 0 ? [] : [topics.keptAtLeast(periodText(minRetentionMs, words))]),
+    ...(maxRetentionMs === 0 ? [] : [topics.keptAtMost(periodText(maxRetentionMs, words))]),
   ];
   return (
     <>
@@ -127,7 +127,7 @@ function settingFacts(topic: TopicView['topic'], words: Words) {
   return TOPIC_SETTING_LIST.flatMap((setting) => {
     const value = topic[setting.name];
     if (!value) return [];
-    const text = value === true ? words.topics.switchedOn : durationText(value, words);
+    const text = value === true ? words.topics.switchedOn : periodText(value, words);
     return [[words.topics.setting(setting).label, text] as const];
   });
 }

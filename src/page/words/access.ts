@@ -1,4 +1,4 @@
-/** Texts for signing in, the audit view and security warnings, in both languages. */
+/** Texts for signing in and the audit view, in both languages. */
 export const accessEn = {
   account: {
     signIn: 'Sign in',
@@ -25,12 +25,6 @@ export const accessEn = {
     empty: 'No matching records.',
     incomplete: (node: string) => `Records from ${node} are missing:`,
     older: 'For older records, run this on each node:',
-  },
-  security: {
-    open: 'Other machines can use this cluster without credentials.',
-    remedy: 'Enable access control (docs/access.md), or restrict the ports with a firewall.',
-    expiring: (node: string, time: string) =>
-      `Renew the TLS certificate of ${node}: it is valid until ${time}.`,
   },
 };
 
@@ -59,10 +53,5 @@ export const accessZh: typeof accessEn = {
     empty: '没有符合条件的记录。',
     incomplete: (node) => `缺少 ${node} 的记录：`,
     older: '如需更早的记录，请在各节点上运行：',
-  },
-  security: {
-    open: '其他机器无需凭据即可使用此集群。',
-    remedy: '请开启访问控制（docs/access.md），或用防火墙限制端口。',
-    expiring: (node, time) => `请更新 ${node} 的 TLS 证书：有效期至 ${time}。`,
   },
 };

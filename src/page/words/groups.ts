@@ -9,6 +9,10 @@ export const groupsEn = {
     group: 'Consumer group',
     lag: 'Lag (at most)',
     oldest: 'Oldest message',
+    heads: 'Oldest unconsumed messages',
+    age: 'Age',
+    notInFlight: 'waits for a consumer',
+    heldBy: (attempt: number, client: string) => `attempt ${attempt}${client && ` by ${client}`}`,
     inFlight: 'In flight',
     suspects: 'Suspects',
     suspected: (count: string) =>
@@ -38,6 +42,7 @@ export const groupsEn = {
     paused: 'paused',
     partlyPaused: 'paused in some broker groups',
     unsubscribe: 'End a subscription',
+    unsubscribed: 'The subscription has ended.',
     unsubscribePlan: (count: string) =>
       `Unconsumed messages that the consumer group will never get: ${count}. Its retry topic and its dead letters stay.`,
     pausePlan:
@@ -47,6 +52,7 @@ export const groupsEn = {
       `With this many consumer groups, lag is computed less often. These figures are from ${ago}; open a consumer group to see its current lag.`,
     unreplayed: (count: number) => `${number(count)} not replayed`,
     allReplayed: (count: number) => `${number(count)}, all replayed`,
+    inTopic: (topic: string) => `in ${topic}, which other consumer groups may share`,
     nobody: 'Messages are waiting, and no consumer of this group is connected.',
   },
   reset: {
@@ -76,6 +82,10 @@ export const groupsZh: typeof groupsEn = {
     group: '组',
     lag: '堆积（上限）',
     oldest: '最早等待',
+    heads: '最早的未消费消息',
+    age: '已等待',
+    notInFlight: '等待消费者',
+    heldBy: (attempt, client) => `第 ${attempt} 次投递${client && `，消费者 ${client}`}`,
     inFlight: '处理中',
     suspects: '可疑消息',
     suspected: (count) =>
@@ -93,6 +103,7 @@ export const groupsZh: typeof groupsEn = {
     paused: '已暂停',
     partlyPaused: '在部分 Broker 组中已暂停',
     unsubscribe: '结束订阅',
+    unsubscribed: '订阅已结束。',
     unsubscribePlan: (count: string) =>
       `该消费者组将不再收到的未消费消息：${count} 条。其重试主题和死信保持不变。`,
     pausePlan: '消费者保持连接，但在恢复之前不会收到消息。',
@@ -108,6 +119,7 @@ export const groupsZh: typeof groupsEn = {
       `消费者组较多时，堆积的计算频率会降低。这些数据来自 ${ago}；各组的详情页显示当前堆积。`,
     unreplayed: (count) => `${number(count)} 条未重放`,
     allReplayed: (count) => `${number(count)} 条，均已重放`,
+    inTopic: (topic) => `位于 ${topic}，其他消费者组可能共用该主题`,
     nobody: '有消息在等待，但该组没有已连接的消费者。',
   },
   reset: {

@@ -38,6 +38,9 @@ export const lettersEn = {
       gone: (count: number) => `${count} gone`,
     },
     earlier: 'Earlier ones',
+    newest: 'Newest',
+    noMore: 'No further dead letters were found.',
+    searching: 'Searching the shared dead-letter topic …',
   },
   waiting: {
     title: 'Waiting messages',
@@ -102,6 +105,9 @@ export const lettersZh: typeof lettersEn = {
       gone: (count) => `${count} 条已不存在`,
     },
     earlier: '更早的死信',
+    newest: '最新',
+    noMore: '没有找到更多死信。',
+    searching: '正在搜索共用的死信主题…',
   },
   waiting: {
     title: '等待中的消息',

@@ -45,7 +45,8 @@ export const messagesEn = {
       waiting: (group: string) => `${group}: not delivered yet`,
       inFlight: (group: string, attempt: number, client: string) =>
         `${group}: attempt ${attempt}, with ${client}`,
-      passed: (group: string) => `${group}: acknowledged, filtered out, or dead-lettered`,
+      passed: (group: string) =>
+        `${group}: passed, which can mean consumed, skipped, filtered out or a dead letter`,
     },
     againAt: 'is the next delivery, unless it is acknowledged',
     nobody: 'No consumer group has consumed from this topic.',
@@ -56,6 +57,7 @@ export const messagesEn = {
       acknowledged: 'acknowledged',
       filtered: 'skipped by the filter',
       dead: 'dead letter',
+      reset: 'skipped by a reset',
       passed: 'its offset has moved past it',
     },
     search: {
@@ -132,7 +134,7 @@ export const messagesZh: typeof messagesEn = {
     states: {
       waiting: (group) => `${group}：尚未投递`,
       inFlight: (group, attempt, client) => `${group}：第 ${attempt} 次投递，由 ${client} 处理`,
-      passed: (group) => `${group}：已确认、被过滤或成为死信`,
+      passed: (group) => `${group}：已越过，可能是已消费、被跳过、被过滤或成为死信`,
     },
     againAt: '若未确认将再次投递',
     nobody: '还没有组消费过该主题。',
@@ -144,6 +146,7 @@ export const messagesZh: typeof messagesEn = {
       filtered: '已被过滤',
       dead: '已成为死信',
       passed: '消费位点已越过该消息',
+      reset: '因重置位点而被跳过',
     },
     search: {
       button: '搜索',

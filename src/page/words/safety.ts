@@ -13,10 +13,6 @@ export const safetyEn = {
     unready: (count: number) => `${number(count)} not ready`,
     survivesAny: 'The loss of any one machine is survived.',
     needs: (names: readonly string[]) => `The loss of ${names.join(' or ')} would not be survived.`,
-    down: (name: string, count: number) =>
-      `Machine ${name} does not answer, with ${plural(count, 'broker', 'brokers')}.`,
-    full: (name: string, count: number) =>
-      `A disk of ${name} is full, for ${plural(count, 'broker', 'brokers')}.`,
   },
   safety: {
     title: 'Safety',
@@ -102,8 +98,13 @@ export const safetyEn = {
     archive: 'Archive:',
     paused: 'Paused since the restore, until mq-raft resume:',
     attention: 'Needs attention',
-    failedNode: (node: string, group: string, state: string) =>
-      `Node ${node} of ${group}: ${state}.`,
+    unchecked: 'No result of the checks yet',
+    checked: (failed: number, warned: number): string =>
+      [
+        ...(failed > 0 ? [`${plural(failed, 'check')} failed`] : []),
+        ...(warned > 0 ? [plural(warned, 'warning')] : []),
+      ].join(', ') || 'All checks passed',
+    letterTopic: (topic: string, group: string) => `The dead-letter topic ${topic} of ${group}`,
     groupCount: (count: number) => `${number(count)} broker groups`,
     moreGroups: (count: number) =>
       `${plural(count, 'more broker group is', 'more broker groups are')} listed below.`,
@@ -129,8 +130,6 @@ export const safetyZh: typeof safetyEn = {
     unready: (count) => `${number(count)} 个未就绪`,
     survivesAny: '可以承受任意一台机器故障。',
     needs: (names) => `无法承受 ${names.join(' 或 ')} 故障。`,
-    down: (name, count) => `机器 ${name} 没有应答，其上有 ${number(count)} 个 Broker。`,
-    full: (name, count) => `${name} 的一块磁盘已满，影响 ${number(count)} 个 Broker。`,
   },
   safety: {
     title: '安全状态',
@@ -214,7 +213,13 @@ export const safetyZh: typeof safetyEn = {
     archive: '归档：',
     paused: '自恢复以来一直暂停，直到执行 mq-raft resume：',
     attention: '需要关注',
-    failedNode: (node, group, state) => `${group} 的节点 ${node}：${state}。`,
+    unchecked: '还没有检查结果',
+    checked: (failed, warned) =>
+      [
+        ...(failed > 0 ? [`${number(failed)} 项检查未通过`] : []),
+        ...(warned > 0 ? [`${number(warned)} 项警告`] : []),
+      ].join('，') || '全部检查正常',
+    letterTopic: (topic, group) => `${group} 的死信主题 ${topic}`,
     groupCount: (count) => `${number(count)} 个 Broker 组`,
     moreGroups: (count) => `另有 ${number(count)} 个 Broker 组，见下方。`,
     parked: (count) => `${number(count)} 个事务等待您裁决。`,

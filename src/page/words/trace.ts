@@ -7,7 +7,12 @@ export const traceEn = {
   attempt: (count: number) => `attempt ${count}`,
   until: (time: string) => `invisible until ${time}`,
   approximate: 'at this time or later',
-  details: { copy: 'copy', transaction: 'transaction', delay: 'delay' },
+  details: {
+    copy: 'copy',
+    transaction: 'transaction',
+    delay: 'delay',
+    reset: 'skipped by a reset',
+  },
   stopped: (time: string) => `The log was read up to ${time}. To look for later events:`,
   events: {
     sent: 'Sent',
@@ -41,7 +46,7 @@ export const traceZh: typeof traceEn = {
   attempt: (count) => `第 ${count} 次投递`,
   until: (time) => `${time} 前不可见`,
   approximate: '不早于此时间',
-  details: { copy: '副本', transaction: '事务', delay: '定时' },
+  details: { copy: '副本', transaction: '事务', delay: '定时', reset: '因重置位点而被跳过' },
   stopped: (time) => `日志已读取至 ${time}。查找之后的事件：`,
   events: {
     sent: '已发送',

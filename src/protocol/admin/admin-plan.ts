@@ -165,7 +165,11 @@ export const CHECK_IDS = [
   'archive',
   'uniqueClientIds',
   'consumersBack',
-  // Checks of machines, which the command line makes.
+  // Checks of the whole cluster, which its asker makes (client/cluster-checks.ts). They are never sent.
+  'groupsAnswer',
+  'nameServersAnswer',
+  'soundCopy',
+  'nobodyDrained',
   'machineAnswers',
   'machineLoss',
   'machineSize',
@@ -210,6 +214,25 @@ export const plan = {
   // Field 5 is reserved.
 };
 
+export interface CheckTexts {
+  readonly observed: Worded;
+  readonly limit: Worded;
+  /** Shown unless the check is ok. */
+  readonly remedy: Worded | null;
+}
+
+/** The fields that describe a check in words. */
+export function checkTexts({ observed, limit, remedy }: CheckTexts) {
+  return {
+    observed: observed.message,
+    limit: limit.message,
+    remedy: remedy?.message ?? '',
+    ...withReason(observed, 'observedReason'),
+    ...withReason(limit, 'limitReason'),
+    ...withReason(remedy, 'remedyReason'),
+  };
+}
+
 /** The fields that describe a step or an outcome in words. */
 export function sentenceFields(said: Worded) {
   return { sentence: said.message, ...withReason(said, 'reason') };
@@ -238,3 +261,5 @@ export type Plan = ValueOf<typeof plan>;
 export type PlanStep = ValueOf<typeof step>;
 export type QuorumArithmetic = ValueOf<typeof quorum>;
 export type Check = ValueOf<typeof checkFields>;
+/** A check whose subject may also be a machine or broker groups. */
+export type Finding = Omit<Check, 'subject'> & { readonly subject: string | null };

@@ -191,6 +191,14 @@ export const ACCESS = {
   pageOutdated: ['forbidden', 'The node has restarted since this page was loaded. Reload it.'],
   noSuchQuestion: ['badRequest', 'Unknown query {name}'],
   noSuchChange: ['badRequest', 'Unknown change {name}'],
+  changeTooLarge: [
+    'badRequest',
+    'What you entered is too long: a request of the page holds {size}.',
+  ],
+  testBodyLong: [
+    'badRequest',
+    'A test message holds at most {lengthMax} characters. Send a larger one with `mq-raft send`.',
+  ],
   changeNotObject: ['badRequest', 'The request body must be a JSON object'],
   formInvalid: ['badRequest', 'The request is not valid: <problems>.'],
 } as const;

@@ -13,6 +13,7 @@ export const INPUT = {
   mustBeNumber: 'must be a number<unit>',
   mustBeWhole: 'must be a whole number<unit>',
   ofUnit: ' of {unit}',
+  mustHaveNoPoint: 'must be written without the point, which could group thousands',
   mustNotBeNegative: 'must not be negative',
   mustBeAtLeast: 'must be at least {min}',
   mustBeAtMost: 'must be at most {max}',

@@ -5,6 +5,7 @@
  */
 import { ARCHIVE } from './archive.ts';
 import { CHANGES } from './changes.ts';
+import { CLUSTER } from './cluster.ts';
 import { HEALTH } from './health.ts';
 import { INPUT } from './input.ts';
 import { PLANS } from './plans.ts';
@@ -18,6 +19,7 @@ import { WORDS } from './words.ts';
 export const PHRASES = {
   ...ARCHIVE,
   ...CHANGES,
+  ...CLUSTER,
   ...HEALTH,
   ...SQL,
   ...INPUT,

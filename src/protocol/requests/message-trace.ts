@@ -55,7 +55,7 @@ const traceEvent = {
   attempt: field(8, optional(u32)),
   /** When the message becomes visible. */
   untilMs: field(9, optional(u64)),
-  /** `queue@offset` where it is stored, why it died, or what a held message waits for. */
+  /** `queue@offset` where it is stored, why it died, `reset` if one has passed it, or what a held message waits for. */
   detail: field(10, optional(text)),
 };
 

@@ -16,7 +16,7 @@ import { delivered } from './consume.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { followerOption, unconfirmedMark } from './follower-reads.ts';
 
-/** `passed`: acknowledged, or left out by the filter of the group, or a dead letter. */
+/** `passed`: acknowledged, skipped, left out by the filter of the group, or a dead letter. */
 const MESSAGE_STATES = ['waiting', 'inFlight', 'passed'] as const;
 
 export const inGroup = {

@@ -97,9 +97,12 @@ export class CommandEvents {
     switch (command.kind) {
       case 'deliver':
         return this.#aboutDelivery(copy, command);
-      case 'acknowledge':
+      case 'acknowledge': {
         if (!command.deliveries.some((delivery) => isAt(copy, delivery))) return null;
-        return { event: 'acknowledged', ...this.#holder(copy, command.group) };
+        const holder = this.#holder(copy, command.group);
+        this.#move(copy, command.group, true, '');
+        return { event: 'acknowledged', ...holder };
+      }
       case 'changeInvisible':
         // Without a new delivery id, the command is the broker's own renewal.
         if (!isAt(copy, command) || command.newDeliveryId === null) return null;
@@ -108,13 +111,8 @@ export class CommandEvents {
           ...this.#holder(copy, command.group),
           untilMs: command.invisibleUntilMs,
         };
-      case 'offsetSave': {
-        const isPast = command.queueOffset > copy.queueOffset;
-        if (!isPast && command.keepsLater === true) return null;
-        if (command.queueId !== copy.queueId || !this.#move(copy, command.group, isPast))
-          return null;
-        return { event: isPast ? 'passed' : 'rewound', group: command.group };
-      }
+      case 'offsetSave':
+        return command.queueId === copy.queueId ? this.#aboutSave(copy, command) : null;
       case 'redeliver':
         // With attempts, the command hands a retry over from one protocol to the other.
         if (!isAt(copy, command) || command.attempts > 0) return null;
@@ -135,6 +133,17 @@ export class CommandEvents {
         command.kind satisfies NotAboutQueued;
         return null;
     }
+  }
+
+  #aboutSave(copy: StoredMessage, command: Command & { kind: 'offsetSave' }): Finding | null {
+    const { cause, group, isSkipping, keepsLater, queueOffset } = command;
+    const isPast = queueOffset > copy.queueOffset;
+    if (!isPast && keepsLater === true) return null;
+    // The group passed a message in flight when it was delivered, so a reset can skip it without a change of sides.
+    const isDropped = isSkipping === true && isPast && 'client' in this.#holder(copy, group);
+    if (!this.#move(copy, group, isPast, isDropped ? '' : undefined) && !isDropped) return null;
+    if (!isPast) return { event: 'rewound', group };
+    return { event: 'passed', group, ...(cause === 'reset' && { detail: 'reset' }) };
   }
 
   #aboutDelivery(copy: StoredMessage, command: DeliverCommand): Finding | null {

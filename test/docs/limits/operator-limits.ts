@@ -285,7 +285,7 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
       ],
       [
         'Lists on the page',
-        `${count(API.rowsMax)} rows, ${count(API.messagesMax)} messages, ${count(API.lettersMax)} dead letters, ${count(API.transactionsMax)} transactions, ${count(API.lossesMax)} losses, ${count(API.eventsMax)} changes`,
+        `${count(API.rowsMax)} rows, ${count(API.messagesMax)} messages, ${count(API.lettersMax)} dead letters (of ${count(API.lettersReadMax)} read in a shared topic), ${count(API.transactionsMax)} transactions, ${count(API.lossesMax)} losses, ${count(API.eventsMax)} changes`,
         'the rest is on the next page or left out',
       ],
       [

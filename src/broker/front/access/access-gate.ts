@@ -223,6 +223,11 @@ export class AccessGate {
     return () => this.#rechecks.delete(recheck);
   }
 
+  /** The listener stays for the life of the gate. */
+  onUsersChanged(listener: () => void): void {
+    this.#rechecks.add(listener);
+  }
+
   /**
    * Watches a stream whose caller is identified only once: calls `onLost` when a rotation removes the caller's cluster key.
    *

@@ -25,7 +25,7 @@ const PUBLIC = new Set([
 ]);
 
 /** These queries show messages of the topic that they name. */
-const OF_TOPIC = ['find', 'message', 'trace', 'row', 'rows'];
+const OF_TOPIC = ['find', 'message', 'trace', 'row', 'rows', 'queued'];
 
 /** These paths show the messages of all topics, or the users and what they did. */
 const FOR_OPERATORS = new Set(
@@ -37,6 +37,7 @@ const FOR_DIAGNOSIS = new Set([
   '/metrics',
   '/metrics/detailed',
   '/api/overview',
+  '/api/checks',
   '/api/operations',
 ]);
 

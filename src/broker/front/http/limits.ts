@@ -14,6 +14,8 @@ export const API_LIMITS = {
   /** Log read for one message trace; the command line reads further. */
   tracedBytesMax: 128 * MIB,
   lettersMax: 50,
+  /** Letters read for one page, in a dead-letter topic that consumer groups share. */
+  lettersReadMax: 1_000,
   eventsMax: 50,
   lossesMax: 200,
   transactionsMax: 100,

@@ -1,6 +1,6 @@
 /** What `cluster apply` says about the machines of a file. None of it is a step. */
 import { machineOf } from '../../../base/machine.ts';
-import { lossText, shortageText, stoppedByLoss } from '../../../client/machine-risks.ts';
+import { lossPhrase, shortagePhrase, stoppedByLoss } from '../../../client/machine-risks.ts';
 import { slotOf } from '../../../protocol/broker-ports.ts';
 import { shellWord } from '../../invocation/command-words.ts';
 import { machineHostOf } from '../../production/machines.ts';
@@ -23,7 +23,7 @@ export function survivalOf({ groups, nameServers }: ClusterFile): string {
   );
   const [only, another] = new Set(nameServers.map(({ address }) => machineOf(address)));
   const routes = another === undefined ? `; without ${only}, it has no name server` : '';
-  return lossText(stopped) + routes;
+  return lossPhrase(stopped).message + routes;
 }
 
 export interface Notes {
@@ -43,8 +43,8 @@ function warningsOf({ groups }: ClusterFile, seen: Survey): readonly string[] {
   const machines = groups.flatMap(({ nodes }) => nodes.map((node) => machineOf(node.raftAddress)));
   const machinesByShortage = new Map<string, string[]>();
   for (const [machine, size] of new Map(seen.groups.flatMap(({ sizes }) => [...sizes]))) {
-    const text = shortageText(size, machines.filter((each) => each === machine).length);
-    if (text !== null)
+    const text = shortagePhrase(size, machines.filter((each) => each === machine).length)?.message;
+    if (text !== undefined)
       machinesByShortage.set(text, [...(machinesByShortage.get(text) ?? []), machine]);
   }
   const shortages = [...machinesByShortage].map(

@@ -1,5 +1,5 @@
 /** The machines of a cluster as text and as JSON. */
-import { lossText } from '../../../client/machine-risks.ts';
+import { lossPhrase } from '../../../client/machine-risks.ts';
 import { lossesOf, type MachineStatus } from '../../../client/machines.ts';
 import { sizeText } from '../../output/log-words.ts';
 import {
@@ -37,7 +37,7 @@ export function lossLines(machines: readonly MachineStatus[], columns: number, p
   const losses = lossesOf(machines);
   if (losses === null) return [];
   const style = [...losses.values()].some((groups) => groups.length > 0) ? 'accent' : 'good';
-  return wrap(printable(lossText(losses)), columns).map((line) => paint(line, style));
+  return wrap(printable(lossPhrase(losses).message), columns).map((line) => paint(line, style));
 }
 
 function rowOf(status: MachineStatus): readonly Cell[] {

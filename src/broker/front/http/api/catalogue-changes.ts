@@ -18,6 +18,7 @@ import { mapTopicSettings } from '../../../../protocol/topic-settings.ts';
 import { type AnswerTo, BrokerError, type BrokerRequest } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
 import { type AnyChange, change, confirmedForm, idsForm } from './change.ts';
+import { settingText } from './form.ts';
 import type { PageSources } from './page-sources.ts';
 
 const user = z.string();
@@ -227,7 +228,12 @@ function removingChanges(
     settingSet: change<'settingSet', Forms['settingSet']>(
       FORMS.settingSet,
       async (order, { actor }) => {
-        const { answer, lacking } = await made({ kind: 'settingPut', ...order, actor });
+        const { answer, lacking } = await made({
+          kind: 'settingPut',
+          ...order,
+          value: settingText(order),
+          actor,
+        });
         return { plans: answer.plans, lacking };
       },
     ),

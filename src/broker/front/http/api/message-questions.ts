@@ -3,6 +3,8 @@
 import { QueueOffset } from '../../../../base/units.ts';
 import { readTrace } from '../../../../client/read-trace.ts';
 import type { LetterPage, LetterView, TopicRow } from '../../../../page/api.ts';
+import type { QueuedQuery } from '../../../../page/api-messages.ts';
+import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { offsetBefore } from '../../../../protocol/fork-offsets.ts';
 import type { DeadLetter, MessageContents } from '../../../common/broker-api.ts';
 import { FOUND } from '../../../common/limits/queries.ts';
@@ -19,9 +21,9 @@ import {
 import type { PageSources, Rows, SilentGroup } from './page-sources.ts';
 import type { QuestionHandlers, Visitor } from './sign-in.ts';
 
-type Kind = 'find' | 'message' | 'trace' | 'row' | 'letters' | 'waiting';
+type Kind = 'find' | 'message' | 'trace' | 'row' | 'queued' | 'letters' | 'waiting';
 
-const { callMs, lettersMax, messagesMax, rowsMax, transactionsMax } = API_LIMITS;
+const { callMs, lettersMax, lettersReadMax, messagesMax, rowsMax, transactionsMax } = API_LIMITS;
 
 export function messageQuestions(
   sources: PageSources,
@@ -65,10 +67,20 @@ export function messageQuestions(
       const { message, ...found } = await messageAt(sources, asks, true);
       return { ...found, heldUntilMs: null, message: await messageView(sources, message) };
     },
+    queued: (asks) => queuedId(sources, asks),
     letters: ({ group, brokerGroup = '', before = '' }) =>
       letterPage(sources, String(group), brokerGroup, before),
     waiting: (_asks, visitor) => waiting(sources, topics, visitor),
   };
+}
+
+async function queuedId({ cluster }: PageSources, asks: QueuedQuery) {
+  const { brokerGroup = '', topic = '' } = asks;
+  const queueOffset = QueueOffset(numberOf(asks.queueOffset) ?? 0);
+  const place = { topic, queueId: (numberOf(asks.queueId) ?? 0) >>> 0, queueOffset, countMax: 1 };
+  const { messages } = await cluster.ask(brokerGroup, { kind: 'messageBrowse', ...place }, callMs);
+  if (messages[0]?.queueOffset === queueOffset) return { messageId: messages[0].messageId };
+  throw brokerError('messageGone', { messageId: `${topic}/${place.queueId}@${queueOffset}` });
 }
 
 async function waiting(
@@ -161,7 +173,7 @@ function letterPage(
   return letters(sources, consumerGroup, brokerGroup || only, numberOf(before || undefined));
 }
 
-/** Lists dead letters, newest first. Other consumer groups may share the topic, so a page may hold few letters. */
+/** Lists dead letters, newest first. Other consumer groups may share the topic, so a page may hold few letters or none, and still have an earlier one. */
 async function letters(
   sources: PageSources,
   consumerGroup: string,
@@ -174,22 +186,30 @@ async function letters(
     return cluster.ask(brokerGroup, { kind: 'deadLetterList', ...request }, callMs);
   };
   const { next: first, end } = await ask(0, 0);
-  const to = before ?? end;
-  const from = await offsetBefore(to, lettersMax, (at, backCount) => ask(at, 0, backCount));
-  const found: LetterView[] = [];
-  // An answer ends early when its letters are large.
-  for (let at: number = from; at < to; ) {
-    const page = await ask(at, Math.min(lettersMax, to - at));
-    for (const letter of page.letters.filter(({ letterOffset }) => letterOffset < to)) {
-      found.push({ brokerGroup, ...(await letterView(sources, letter)) });
+  let found: LetterView[] = [];
+  let from = before ?? end;
+  for (const count of [lettersMax, lettersReadMax]) {
+    if (from <= first || found.length === lettersMax) break;
+    const newer = found;
+    found = [];
+    const to = from;
+    from = await offsetBefore(to, count, (at, backCount) => ask(at, 0, backCount));
+    // An answer ends early when its letters are large.
+    for (let at: number = from; at < to; ) {
+      const page = await ask(at, Math.min(lettersMax, to - at));
+      for (const letter of page.letters.filter(({ letterOffset }) => letterOffset < to))
+        found.push({ brokerGroup, ...(await letterView(sources, letter)) });
+      found = found.slice(-lettersMax);
+      at = page.next < page.end ? page.next : to;
     }
-    at = page.next < page.end ? page.next : to;
+    found = [...found, ...newer].slice(-lettersMax);
   }
+  if (found.length === lettersMax) from = found[0]!.letterOffset; // not empty
   return {
     brokerGroup,
     brokerGroups: cluster.groups,
     letters: found.toReversed(),
-    before: from <= first || found.length === 0 ? null : from,
+    before: from <= first || from === before ? null : from,
     silent: [],
   };
 }

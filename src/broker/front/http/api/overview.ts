@@ -1,6 +1,7 @@
 /** The overview page: replication health, nodes, and the consumer groups with the largest lag. */
 
 import { mapBounded } from '../../../../base/map-bounded.ts';
+import { judgeCluster } from '../../../../client/cluster-checks.ts';
 import type {
   ClusterStatus,
   GroupStatus,
@@ -8,11 +9,12 @@ import type {
 } from '../../../../client/cluster-status.ts';
 import { failuresSurvived, majority } from '../../../../client/failures-survived.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
-import { machinesOf } from '../../../../client/machines.ts';
+import { machinesOf, type Seen } from '../../../../client/machines.ts';
 import { lagOf, leaderOf, shownState } from '../../../../client/node-state.ts';
 import { type SitesStatus, sitesStatusOf } from '../../../../client/sites-status.ts';
 import type {
   BrokerGroupView,
+  Checks,
   GroupRow,
   LagAge,
   NodeRow,
@@ -22,7 +24,7 @@ import type {
   Totals,
 } from '../../../../page/api.ts';
 import { AdminError } from '../../../../protocol/admin/admin.ts';
-import type { MembersReport } from '../../../../protocol/admin/admin-report.ts';
+import type { CheckReport, MembersReport } from '../../../../protocol/admin/admin-report.ts';
 import { archivePhrase } from '../../../../protocol/admin/archive-phrase.ts';
 import { covers } from '../../../../protocol/admin/survival.ts';
 import { withReason } from '../../../../protocol/failures/reasons.ts';
@@ -48,11 +50,31 @@ export interface Lists {
 }
 
 /** Waits for no list, so that a lost broker group shows at once. */
-export async function overview(sources: PageSources, status: ClusterStatus): Promise<Overview> {
-  const { groups, nameServers } = status;
+export async function seenOf(sources: PageSources, status: ClusterStatus): Promise<Seen> {
+  const { groups } = status;
   const reports = await mapBounded(groups, GROUPS_AT_ONCE_MAX, (each) => membersOf(sources, each));
+  return { status, reports, machines: machinesOf(groups, reports) };
+}
+
+export function overview({ machines, reports, status: { groups, nameServers } }: Seen): Overview {
   const views = groups.map((each, at) => groupView(each, reports[at] ?? null));
-  return { groups: views, machines: machinesOf(groups, reports), nameServers };
+  return { groups: views, machines, nameServers };
+}
+
+export async function checksOf(sources: PageSources, seen: Seen): Promise<Checks> {
+  const reports = new Map<string, CheckReport>();
+  const led = seen.status.groups.filter(({ leader }) => leader !== null);
+  await mapBounded(led, GROUPS_AT_ONCE_MAX, async ({ group }) => {
+    try {
+      reports.set(group, (await askAdmin(sources, group, { kind: 'check' })).report);
+    } catch (error) {
+      // A missing report is a finding.
+      if (!(error instanceof AdminError)) throw error;
+    }
+  });
+  const { findings } = judgeCluster(seen, reports);
+  const having = (wanted: string) => findings.filter(({ verdict }) => verdict === wanted);
+  return { count: findings.length, open: [...having('failed'), ...having('warning')] };
 }
 
 export async function totalsOf({ groups }: ClusterStatus, lists: Lists): Promise<Totals> {
@@ -187,10 +209,6 @@ function nodeRow(
     why: why.message,
     ...withReason(why, 'reason'),
     tasks: node.tasks ?? [],
-    exposure: report?.exposure ?? null,
-    exposureReason: report?.exposureReason,
-    certificateEndsAtMs:
-      report?.certificate?.isEnding === true ? report.certificate.expiresAtMs : null,
     isDrained: member?.isDrained ?? false,
     region: located?.region ?? member?.region ?? '',
     zone: located?.zone ?? member?.zone ?? '',

@@ -4,7 +4,9 @@
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { sizeText } from '../../../../base/size-text.ts';
 import { AdminError } from '../../../../protocol/admin/admin.ts';
+import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { type Worded, worded } from '../../../../protocol/failures/reasons.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import type { AccessGate } from '../../access/access-gate.ts';
@@ -48,9 +50,10 @@ export class PageApi {
   }
 
   async respond(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
+    // A request whose body was not read to its end loses its socket.
+    const failed = { peer: peerOf(request), request: request.headers };
     const { statusCode, body, cookie } = await this.#answer(request, url).catch(
       async (error: unknown) => {
-        const failed = { peer: peerOf(request), request: request.headers };
         await this.#access.pacer.delayFor(error, failed, this.#sources.clock);
         return errorOf(error);
       },
@@ -136,7 +139,7 @@ export class PageApi {
   }
 }
 
-/** undefined: the body is missing or too long. */
+/** undefined: the body is no JSON. @throws BrokerError if it is too long */
 async function jsonOf(request: IncomingMessage): Promise<unknown> {
   const parts: Buffer[] = [];
   let sizeBytes = 0;
@@ -144,7 +147,8 @@ async function jsonOf(request: IncomingMessage): Promise<unknown> {
     // Without an encoding, a request brings buffers.
     const bytes = part as Buffer;
     sizeBytes += bytes.length;
-    if (sizeBytes > API_LIMITS.bodySizeBytesMax) return undefined;
+    if (sizeBytes > API_LIMITS.bodySizeBytesMax)
+      throw brokerError('changeTooLarge', { size: sizeText(API_LIMITS.bodySizeBytesMax) });
     parts.push(bytes);
   }
   try {

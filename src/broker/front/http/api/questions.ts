@@ -10,7 +10,7 @@ import { askAdmin } from './ask-admin.ts';
 import { clusterQuestions } from './cluster-questions.ts';
 import { allSilent, askEach, fits, pageOf } from './lists.ts';
 import { messageQuestions } from './message-questions.ts';
-import { type GroupRows, overview, strandedOf, totalsOf } from './overview.ts';
+import { checksOf, type GroupRows, overview, seenOf, strandedOf, totalsOf } from './overview.ts';
 import type { PageSources, Rows } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
 import type { QuestionHandlers, Visitor } from './sign-in.ts';
@@ -29,6 +29,7 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
   const topics = () => shared.get('topics', () => topicRows(sources), restPerWork);
   const consumerGroups = () => shared.get('groups', () => groupRows(sources), restPerWork);
   const status = () => shared.get('status', () => sources.status());
+  const seen = () => shared.get('seen', async () => seenOf(sources, await status()));
   const table = new TopicSearch(sources);
   const transactions = () => shared.get('stranded', () => strandedOf(sources), restPerWork);
   return {
@@ -37,7 +38,8 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
       if (mayChange) return sources.audit({ find, only });
       throw brokerError('auditHidden');
     },
-    overview: () => shared.get('overview', async () => overview(sources, await status())),
+    overview: async () => overview(await seen()),
+    checks: () => shared.get('checks', async () => checksOf(sources, await seen())),
     totals: () =>
       shared.get('totals', async () =>
         totalsOf(await status(), { topics, groups: consumerGroups, transactions }),
@@ -66,6 +68,7 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
       const { answer, silent } = await cluster.askAll(request, callMs);
       return { group: answer.group, silent };
     },
+    heads: ({ name }) => shared.get(`heads ${name}`, () => headsOf(sources, String(name))),
     rows: (query) => table.step(query),
     ...clusterQuestions(sources, shared),
     ...messageQuestions(sources, topics),
@@ -73,6 +76,15 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
     operations: ({ group: brokerGroup }) =>
       shared.get(`operations ${brokerGroup}`, () => operations(sources, String(brokerGroup))),
   };
+}
+
+async function headsOf({ cluster }: PageSources, group: string) {
+  const { parts, silent } = await askEach(cluster, async (brokerGroup) => {
+    const { heads } = await cluster.ask(brokerGroup, { kind: 'groupDetails', group }, listMs);
+    return heads.map((head) => ({ ...head, brokerGroup }));
+  });
+  const heads = parts.flat().sort((a, b) => b.ageMs - a.ageMs);
+  return { heads: heads.slice(0, rowsMax), silent };
 }
 
 async function topicView(
@@ -160,15 +172,14 @@ async function operations(sources: PageSources, brokerGroup: string): Promise<Op
   const { eventsMax } = API_LIMITS;
   const events = (afterSequence: number) =>
     askAdmin(sources, brokerGroup, { kind: 'events', afterSequence, countMax: eventsMax });
-  const [members, check, first] = await Promise.all([
+  const [members, first] = await Promise.all([
     askAdmin(sources, brokerGroup, { kind: 'members' }),
-    askAdmin(sources, brokerGroup, { kind: 'check' }),
     events(0),
   ]);
   const { lastSequence } = first.report;
   const latest = lastSequence > eventsMax ? await events(lastSequence - eventsMax) : first;
   const newestFirst = latest.report.events.toReversed();
-  return { group: brokerGroup, members: members.report, check: check.report, events: newestFirst };
+  return { group: brokerGroup, members: members.report, events: newestFirst };
 }
 
 type Order<Row> = (a: Row, b: Row) => number;

@@ -63,6 +63,10 @@ export class Sessions {
     return `${this.#cookie(request, '')}; Max-Age=0`;
   }
 
+  endUnless(isKept: (user: UserPrincipal) => boolean): void {
+    for (const [key, { user }] of this.#open) if (!isKept(user)) this.#open.delete(key);
+  }
+
   #isExpired({ openedAtMonotonicMs, usedAtMonotonicMs }: BrowserSession): boolean {
     const nowMs = this.#clock.monotonicMs();
     return (

@@ -51,9 +51,13 @@ export class Visitors {
     this.#sources = sources;
     this.#access = access;
     this.#sessions = new Sessions(sources.clock, `${clusterId}.${groupId}.${nodeId}`);
+    // A browser may send nothing between the disabling of its user and the enabling.
+    access.onUsersChanged(() =>
+      this.#sessions.endUnless((user) => access.objectionTo(user, 'anyUser') === null),
+    );
   }
 
-  /** Permissions are evaluated for each request, so a session ends as soon as its user is disabled. */
+  /** Permissions are evaluated for each request. */
   of(request: IncomingMessage): Visitor {
     const [access, { identity, people, token }] = [this.#access, this.#sources];
     const from = ipOfPeer(peerOf(request));

@@ -2,12 +2,14 @@
 
 import type { NodeId } from '../../../../base/units.ts';
 import type { ChangeOptions } from '../../../../protocol/admin/admin.ts';
-import type {
-  Check,
-  CheckId,
-  CheckVerdict,
-  Plan,
-  QuorumArithmetic,
+import {
+  type Check,
+  type CheckId,
+  type CheckTexts,
+  type CheckVerdict,
+  checkTexts,
+  type Plan,
+  type QuorumArithmetic,
 } from '../../../../protocol/admin/admin-plan.ts';
 import {
   joined,
@@ -20,12 +22,8 @@ import { isJoint } from '../../../../raft/membership.ts';
 import { type GroupView, isUnderRepair, type MemberView } from '../view/group-view.ts';
 import { arithmeticPhrase, canDecide } from './quorum-arithmetic.ts';
 
-export interface CheckWords {
+export interface CheckWords extends CheckTexts {
   readonly subject?: NodeId | null;
-  readonly observed: Worded;
-  readonly limit: Worded;
-  /** Shown unless the check is ok. */
-  readonly remedy: Worded | null;
 }
 
 export function check(id: CheckId, isOk: boolean, words: CheckWords): Check {
@@ -33,19 +31,8 @@ export function check(id: CheckId, isOk: boolean, words: CheckWords): Check {
 }
 
 export function checkOf(id: CheckId, verdict: CheckVerdict, words: CheckWords): Check {
-  const { subject = null, observed, limit } = words;
   const remedy = verdict === 'ok' ? null : words.remedy;
-  return {
-    id,
-    verdict,
-    subject,
-    observed: observed.message,
-    limit: limit.message,
-    remedy: remedy?.message ?? '',
-    ...withReason(observed, 'observedReason'),
-    ...withReason(limit, 'limitReason'),
-    ...withReason(remedy, 'remedyReason'),
-  };
+  return { id, verdict, subject: words.subject ?? null, ...checkTexts({ ...words, remedy }) };
 }
 
 export function withRemedy(one: Check, remedy: Worded): Check {
