@@ -1,5 +1,5 @@
 /**
- * Parses durations, sizes, counts and times. Each function returns null for invalid input, so that the caller can name
+ * Parses durations, sizes, counts, switches and times. Each function returns null for invalid input, so that the caller can name
  * its option or setting.
  */
 
@@ -87,6 +87,26 @@ export function parseDuration(text: string, plainUnitMs: number): number | null 
     ms += Number(digits) * unitMs;
   }
   return clean === '' ? null : whole(ms);
+}
+
+/** Whether the text turns a limit or a period off. */
+export function isNone(text: string): boolean {
+  return ['none', 'off', 'unlimited'].includes(cleaned(text));
+}
+
+/** A duration of a topic, in ms; 0 if it is off. Any other number needs a unit. */
+export function parsePeriod(text: string): number | null {
+  return isNone(text) || cleaned(text) === '0' ? 0 : parseDuration(text, Number.NaN);
+}
+
+/** `2h`, `2h ago` or `-2h`, in ms. A number without a unit is refused. */
+export function parseAge(text: string): number | null {
+  return parseDuration(text.replace(/^\s*-|\s*ago\s*$/gi, ''), Number.NaN);
+}
+
+export function parseSwitch(text: string): boolean | null {
+  if (['true', 'yes', 'y', 'on', 'enabled', '1'].includes(cleaned(text))) return true;
+  return ['false', 'no', 'n', 'off', 'disabled', '0'].includes(cleaned(text)) ? false : null;
 }
 
 /** @returns the size in bytes */

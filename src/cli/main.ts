@@ -5,6 +5,7 @@
 
 import { Command, CommanderError, InvalidArgumentError, Option } from 'commander';
 import { strayCharacterIn } from '../base/odd-characters.ts';
+import { guardRepeats } from '../config/repeated-options.ts';
 import { LOCAL, loadCommands } from './command-table.ts';
 import {
   afterChanges,
@@ -170,6 +171,7 @@ export async function buildProgram(
   program.addHelpCommand(
     new Command('help').argument('[command]').description('help for a command').helpGroup(LOCAL),
   );
+  guardRepeats(program);
   for (const command of added) inheritSettings(command, program);
   return program;
 }
@@ -190,6 +192,7 @@ function inGroup(heading: string, commands: readonly Command[]): readonly Comman
 function inheritSettings(command: Command, from: Command): void {
   command.copyInheritedSettings(from);
   command.helpCommand(false);
+  guardRepeats(command);
   for (const child of command.commands) inheritSettings(child, command);
 }
 
@@ -201,6 +204,9 @@ const PROGRAM_HELP = `
 Short forms: status, members, check, add, catchup, promote, remove, replace,
 transfer, drain, undrain, rolling-restart, snapshot, scrub, repair, events,
 features, unlock, init.
+
+An option that shows a list, as <action,...>, may be repeated and adds to it.
+Any other takes one value, unless its help says otherwise.
 
 With several broker groups, a command covers all unless --broker-group names
 one. Those that do not answer are listed after the results of the others.

@@ -111,11 +111,41 @@ test('an argument that only looks right is named', async () => {
     [['topic', 'create', 'a', '–queues', '4'], /argument 4 has a typographic dash/],
     [['status\u00a0-o', 'json'], /argument 1 has a no-break space/],
     [['status', '--namesrv', 'a:1，b:2'], /has a full-width comma/],
-    [['status', '--namesrv', 'a:1 b:2'], /separate addresses with commas/],
+    [['status', '--namesrv', 'a:1 b'], /'b' is not host:port/],
     [['send', 'a', 'hello', '--count', '10.000'], /write 10000 or 10/],
   ] as const) {
     const terminal = aTerminal();
     equal(await terminal.run(...words), 2);
     match(terminal.stderr.text, want);
+  }
+});
+
+test('a setting of a topic has the same words in an option and in a definitions file', async () => {
+  const terminal = new ClusterTerminal(await openBroker());
+  for (const [flag, key, text, exit] of [
+    ['--max-retention', 'maxRetention', 'off', 0],
+    ['--max-retention', 'maxRetention', 'None', 0],
+    ['--max-retention', 'maxRetention', '30', 2],
+    ['--max-retention', 'maxRetention', '99999d', 2],
+    ['--type', 'types', 'any', 0],
+    ['--type', 'types', 'FIFO+delay', 0],
+    ['--type', 'types', 'fifo; delay', 0],
+    ['--type', 'types', ',', 2],
+  ] as const) {
+    terminal.inputs.set('mq.yaml', [Buffer.from(`topics: [{ name: a, ${key}: "${text}" }]`)]);
+    equal(await terminal.run('definitions', 'apply', 'mq.yaml'), exit, text);
+    equal(await terminal.run('topic', 'set', 'a', flag, text), exit, text);
+  }
+});
+
+test('every command that takes a place in a queue reads it alike', async () => {
+  const terminal = new ClusterTerminal(await openBroker());
+  await terminal.run('topic', 'create', 'a');
+  await terminal.run('group', 'create', 'g');
+  for (const text of ['Earliest', '2h', '2h ago', '-2h', '2026-01-01', 'soon']) {
+    const exit = text === 'soon' ? 2 : 0;
+    equal(await terminal.run('message', 'peek', 'a', `--from=${text}`), exit, text);
+    const reset = ['group', 'reset-offset', 'g', '--topic', 'a', '--dry-run'];
+    equal(await terminal.run(...reset, `--to=${text}`), exit, text);
   }
 });

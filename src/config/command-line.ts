@@ -1,7 +1,9 @@
 /** Flags of a server process, made from its table. */
+
 import { Command, CommanderError } from 'commander';
 import { nearestWord } from './nearest-word.ts';
 import { type Problem, problem } from './problem.ts';
+import { guardRepeats } from './repeated-options.ts';
 import {
   CONFIG_FILE_KEY,
   flagOf,
@@ -101,6 +103,7 @@ function commandOf(server: ServerSettings): Command {
     const value = line.form === 'switch' ? `[${line.value}]` : `<${line.value}>`;
     command.option(`${flagOf(key)} ${value}`, `${line.help} ${standardInHelp(line)}`);
   }
+  guardRepeats(command);
   const example = variableOf(server, Object.keys(table)[0] ?? '');
   command.addHelpText(
     'after',

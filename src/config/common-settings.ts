@@ -1,6 +1,6 @@
 /** Settings and schemas that both server processes have. */
 import * as z from 'zod';
-import { PORT_MAX } from '../base/port.ts';
+import { PORT_MAX, portIn } from '../base/port.ts';
 import { parseHostAddress } from '../protocol/message/host-address.ts';
 import { type Problem, problem } from './problem.ts';
 import { flagOf, setting, type ValuesOf } from './setting.ts';
@@ -16,11 +16,8 @@ export const wholeBytes = z
 /** A host name is resolved on every use. IPv6 literals are written in brackets. */
 export const peerAddress = z
   .string('must be host:port')
-  .regex(/^([^\s:[\]]+|\[[0-9A-Fa-f:.]+\]):\d{1,5}$/, { error: 'must be host:port', abort: true })
-  .refine((text) => {
-    const port = Number(text.slice(text.lastIndexOf(':') + 1));
-    return port <= PORT_MAX;
-  }, `must have a port up to ${PORT_MAX}`);
+  .refine((text) => portIn(text) !== null, { error: 'must be host:port', abort: true })
+  .refine((text) => (portIn(text) ?? 0) <= PORT_MAX, `must have a port up to ${PORT_MAX}`);
 
 /** Must be an IP literal, because it is stored in messages as their store host. */
 export const listenAddress = peerAddress.refine(

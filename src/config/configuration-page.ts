@@ -17,6 +17,9 @@ Every setting can be a flag, an environment variable or a key in a file. In orde
 The file is a YAML map. Unknown keys and invalid values are errors, even if another source overrides them. The server
 reports all problems with their line numbers and exits with code 78.
 
+A flag whose value is a list may be repeated, and adds to it. Any other is refused if it has two values.
+Commas, semicolons or spaces separate the items of a list, and a switch also takes \`yes\`, \`no\`, \`on\` and \`off\`.
+
 Sizes and durations may have a unit, as in \`1 GiB\` or \`30d\`. Values with two readings are refused: \`6M\` in a setting of hours or days, and
 \`10.000\` as a count or size. Variables in paths are not expanded; a path with a \`$NAME\` or an invisible character causes a warning.
 

@@ -2,8 +2,10 @@
  * Resolves a configuration from flags, variables, the file and defaults, in that order of precedence. Overridden values
  * are validated too, so that a mistake in the file does not surface only when a flag is removed.
  */
+
 import { oddCharacterIn, strayCharacterIn } from '../base/odd-characters.ts';
-import { ambiguityOf, parseInUnit, unitMsOf } from '../base/quantities.ts';
+import { ambiguityOf, parseInUnit, parseSwitch, unitMsOf } from '../base/quantities.ts';
+import { splitList } from '../base/split-list.ts';
 import type { ConfigFile, FileEntry } from './config-file.ts';
 import { nearestWord } from './nearest-word.ts';
 import { type Problem, problem } from './problem.ts';
@@ -165,12 +167,11 @@ export function valueOfText(text: string, { form, value: unit }: Setting, home?:
     case 'number':
       return parseInUnit(text, unit) ?? text;
     case 'switch':
-      // YAML has True and TRUE too.
-      return [true, false].find((each) => String(each) === text.toLowerCase()) ?? text;
+      return parseSwitch(text) ?? text;
     case 'list':
-      return partsOf(text);
+      return splitList(text);
     case 'members':
-      return partsOf(text).map(memberOf);
+      return splitList(text).map(memberOf);
   }
 }
 
@@ -182,14 +183,6 @@ function memberOf(text: string): object {
   return { nodeId: text.slice(0, cut), raftAddress: text.slice(cut + 1) };
 }
 
-/** Splits `a,b`, or RocketMQ's form `a;b`. */
-function partsOf(text: string): string[] {
-  return text
-    .split(/[,;]/)
-    .map((part) => part.trim())
-    .filter((part) => part !== '');
-}
-
 /** Templates quote every value, so a text is read like that of a flag. */
 function valueOfYaml({ value, digits }: FileEntry, line: Setting, home?: string): unknown {
   // `cluster-id: 007` is a name, unless the setting takes that number.
@@ -197,6 +190,7 @@ function valueOfYaml({ value, digits }: FileEntry, line: Setting, home?: string)
     return digits;
   if (digits !== null && unitMsOf(line.value) === null && ambiguityOf(digits, 'amount') !== null)
     return digits;
+  if (digits !== null && line.form === 'switch') return valueOfText(digits, line);
   if (typeof value === 'string') return valueOfText(value, line, home);
   if (line.form !== 'members' || typeof value !== 'object' || value === null) return value;
   if (!Array.isArray(value)) return membersIn(value);

@@ -2,9 +2,11 @@
  * Checks a YAML file against a zod schema and against the rules between its values, and reports all mistakes together.
  * For that, a wrong value reads as absent, and a wrong list or map as empty. The message of an issue follows its key.
  */
+
 import * as z from 'zod';
 import { excerpt } from '../base/excerpt.ts';
 import { printable } from '../base/printable.ts';
+import { splitList } from '../base/split-list.ts';
 import { nearestWord } from './nearest-word.ts';
 import { type LineProblem, parseYaml } from './yaml-file.ts';
 
@@ -86,7 +88,7 @@ export function scalar<T>(wanted: string, parse: (text: string) => T | undefined
 export function listOf<Item extends z.ZodType>(item: Item) {
   return z.preprocess((value, context) => {
     if (isEmpty(value)) return [];
-    if (typeof value === 'string') return value.split(/[,;]/);
+    if (typeof value === 'string') return splitList(value);
     if (!Array.isArray(value)) context.addIssue('must be a list');
     return Array.isArray(value) ? value : [];
   }, z.array(item));

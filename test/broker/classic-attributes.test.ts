@@ -28,7 +28,7 @@ async function start(t: TestContext, options: Parameters<typeof openClassic>[1] 
   };
 }
 
-test('message.type binds all but classic producers, until the operator sets the type', async (t) => {
+test('a type binds all but classic producers, whoever has set it', async (t) => {
   const { client, described, putTopic, send, serve } = await start(t);
   const classicCodes = async () => [
     (await classicSend(client, { UNIQ_KEY: crypto.randomUUID() })).code,
@@ -36,8 +36,7 @@ test('message.type binds all but classic producers, until the operator sets the 
   ];
   equal((await putTopic('+message.type=FIFO')).code, CODE.success);
   await putTopic('');
-  const { messageTypes, isClassicExempt } = await described();
-  deepEqual([messageTypes, isClassicExempt], [[fifo], true]);
+  deepEqual((await described()).messageTypes, [fifo]);
   await rejects(send({}), { code: 'typeNotAccepted' });
   await send({ messageGroup: 'g' });
   deepEqual(await classicCodes(), [CODE.success, CODE.success]);
@@ -48,9 +47,10 @@ test('message.type binds all but classic producers, until the operator sets the 
     mayCreate: false,
     messageTypes: [fifo],
   } as const;
+  await putTopic('-message.type');
   await serve(set, 'topicChanged');
-  equal((await putTopic('message.type=FIFO')).code, CODE.success);
-  deepEqual(await classicCodes(), [CODE.messageIllegal, CODE.messageIllegal]);
+  await rejects(send({}), { code: 'typeNotAccepted' });
+  deepEqual(await classicCodes(), [CODE.success, CODE.success]);
 
   for (const every of ['+message.type=MIXED', '+message.type=UNSPECIFIED', '-message.type']) {
     await putTopic('+message.type=DELAY');

@@ -2,8 +2,8 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { Term } from '../../src/base/units.ts';
-import { newTopicQueues } from '../../src/cli/topic/new-topic.ts';
 import { MESSAGE_TYPES } from '../../src/protocol/message/message-types.ts';
+import { newTopicQueues } from '../../src/protocol/new-topic.ts';
 import { aGroupRoute, MemoryNameServer } from '../cli/memory-cluster.ts';
 import { MemoryTerminal } from '../cli/memory-environment.ts';
 import { aCluster } from './move-scene.ts';
@@ -14,7 +14,7 @@ const CALL = { remainingMs: 30_000, hops: 0, leaderTerm: Term(0), retried: false
 async function openScene(t: TestContext) {
   const scene = await aCluster(t);
   const { groups } = scene;
-  const create = async (words: string) => {
+  const cli = async (words: string, input = '') => {
     const terminal = new MemoryTerminal(() => ({ kind: 'notLeader', term: Term(0), leader: null }));
     terminal.cluster.answer = (request, address) => {
       const group = address.split(':')[0]!;
@@ -23,13 +23,15 @@ async function openScene(t: TestContext) {
     };
     const routes = groups.all.map(({ groupId }) => aGroupRoute([groupId], { group: groupId }));
     terminal.nameServers[0] = new MemoryNameServer('127.0.0.1:9876', routes);
-    const exit = await finished(groups, terminal.run('topic', 'create', ...words.split(' ')));
+    terminal.inputs.set('mq.yaml', [Buffer.from(input)]);
+    const exit = await finished(groups, terminal.run(...words.split(' ')));
     equal(exit, 0, terminal.stderr.text);
     return terminal.stdout.text + terminal.stderr.text;
   };
   const ownersOf = (topic: string) =>
     scene.a.replica.state.layout(topic)?.placement.spans.map((span) => span.brokerGroup) ?? [];
-  return { ...scene, create, ownersOf };
+  const create = (words: string) => cli(`topic create ${words}`);
+  return { ...scene, cli, create, ownersOf };
 }
 
 test('the queues of a new topic grow with the broker groups only up to about 32', () => {
@@ -41,7 +43,8 @@ test('the queues of a new topic grow with the broker groups only up to about 32'
   const type = [MESSAGE_TYPES.fifo];
   deepEqual(newTopicQueues({ type }, 1), { queues: 8 });
   deepEqual(newTopicQueues({ type }, 10), { queues: 40, fixed: true });
-  for (const wish of [{ fixed: true }, { once: 1_000 }, { type, once: 1_000 }] as const)
+  deepEqual(newTopicQueues({ fixed: true }, 10), { queues: 8, fixed: true });
+  for (const wish of [{ once: 1_000 }, { type, once: 1_000 }] as const)
     deepEqual(newTopicQueues(wish, 10), { queues: 8 });
 });
 
@@ -56,6 +59,27 @@ test('an ordered topic is fixed and spread evenly, and the same command leaves i
     [8, 8, 8],
   );
   match(await create('pay --type fifo'), /^topic pay exists already, 24 fixed queues/);
+});
+
+test('a definitions file makes the topics that the command makes', async (t) => {
+  const { a, cli, create, ownersOf } = await openScene(t);
+  const shapeOf = (topic: string) => [
+    a.replica.state.topic(topic)?.queueCount,
+    ownersOf(topic).length,
+  ];
+  for (const [name, flags, keys] of [
+    ['plain', '', ''],
+    ['ordered', ' --type fifo', 'types: fifo'],
+    ['few', ' --type fifo --queues 2', 'types: fifo, queues: 2'],
+    ['fixed', ' --fixed', 'fixed: true'],
+    ['keyed', ' --type fifo --once 1d', 'types: fifo, once: 1d'],
+  ] as const) {
+    await create(`${name}${flags}`);
+    const file = `topics: [{ name: ${name}-2, ${keys} }]`;
+    await cli('definitions apply mq.yaml', file);
+    deepEqual(shapeOf(`${name}-2`), shapeOf(name), name);
+    await cli('definitions apply mq.yaml --check', file);
+  }
 });
 
 test('a topic stays spread if it exists, names its queues or needs priorities', async (t) => {

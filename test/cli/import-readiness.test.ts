@@ -2,7 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { METADATA_LIMITS } from '../../src/broker/common/limits/metadata.ts';
-import { QUEUE_COUNT_MAX } from '../../src/cli/import/readiness.ts';
+import { QUEUE_COUNT_MAX } from '../../src/protocol/new-topic.ts';
 import { openBroker } from '../broker/broker-fixture.ts';
 import { ClusterTerminal } from './cluster-terminal.ts';
 import { MemoryRocketMq } from './memory-rocketmq.ts';

@@ -28,6 +28,7 @@ import { momentOf } from '../archive/restore-point.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
+import { parseMembers } from '../invocation/members.ts';
 import { Progress } from '../invocation/progress.ts';
 import { chosenClusterId, REJOIN_NOTE, REJOIN_OPTION, randomSuffix } from '../invocation/rejoin.ts';
 import { parseAddresses } from '../invocation/target.ts';
@@ -106,7 +107,7 @@ export function addRestoreCommand(program: Command, run: Run): Command {
     .description('create the directories of a new cluster from a backup or an archive, offline')
     .argument('<backup>', 'directory of a backup, or the URL of an archive')
     .requiredOption('--to <directory>', 'each member gets a directory in here')
-    .requiredOption('--node <members>', 'members of the new cluster: m1=host:port,...')
+    .requiredOption('--node <id=host:port,...>', 'members of the new cluster')
     .option('--node-id <id>', 'create the directory of this member only')
     .option('--cluster-id <id>', 'id of the new cluster (default: a new one)')
     .option('--broker-group, --group <id>', 'broker group, in a backup of several')
@@ -289,7 +290,7 @@ async function planned(
   { isOneOfSeveral, manifest, pausesTimers }: Origin,
   options: RestoreOptions,
 ): Promise<RestorePlan> {
-  const members = parseMembers(options.node);
+  const members = parseMembers('--node', options.node);
   const only = options.nodeId ?? null;
   if (only !== null && options.clusterId === undefined) {
     const todo = 'give --cluster-id, the same one for every member';
@@ -330,14 +331,6 @@ function refused(problems: readonly string[]): CliError {
     what: 'restore: refused, nothing was created',
     why: problems.join('\n'),
     todo: null,
-  });
-}
-
-function parseMembers(text: string): readonly { nodeId: string; raftAddress: string }[] {
-  return text.split(',').map((item) => {
-    const [, nodeId = '', raftAddress = ''] = /^([^=]+)=(.+:\d{1,5})$/.exec(item.trim()) ?? [];
-    if (nodeId !== '') return { nodeId, raftAddress };
-    throw usageError(`--node: '${item}' is not id=host:port`, 'for example m1=10.0.0.1:10912');
   });
 }
 

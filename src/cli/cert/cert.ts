@@ -14,6 +14,7 @@ import {
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseValidityMs, type Run } from '../invocation/invocation.ts';
+import { parseList } from '../invocation/lists.ts';
 import type { Verb } from '../invocation/verb.ts';
 import { jsonLine } from '../output/json.ts';
 import { plural, printable } from '../output/text.ts';
@@ -81,7 +82,7 @@ Examples:
     build: (command, run) => {
       command
         .argument('<name>', 'node id, or name of the name server or user')
-        .option('--host <hosts>', 'DNS names and IP addresses of the server; repeatable', addHosts)
+        .option('--host <host,...>', 'DNS names and IP addresses of the server', parseHosts)
         .addOption(new Option('--role <role>', 'what it identifies (default: node)').choices(ROLES))
         .option('--valid-for <duration>', 'lifetime (default: 365d)', parseValidity);
       perform(command, run, issue);
@@ -247,13 +248,8 @@ async function show({ args, authority, invocation }: Job): Promise<CliExit> {
     : CLI_EXIT.ok;
 }
 
-function addHosts(text: string, previous: readonly string[] = []): readonly string[] {
-  return [
-    ...new Set([
-      ...previous,
-      ...(text.match(/[^\s,;]+/g) ?? []).map((host) => parseHost('--host', host)),
-    ]),
-  ];
+function parseHosts(text: string): readonly string[] {
+  return [...new Set(parseList('--host', text).map((host) => parseHost('--host', host)))];
 }
 
 function describe(

@@ -4,8 +4,8 @@ import { type Command, Option } from 'commander';
 import { LogIndex } from '../../base/units.ts';
 import type { ChangeOptions, JoinTicket } from '../../protocol/admin/admin.ts';
 import { ALLOWANCES, type Allowance } from '../../protocol/admin/admin-plan.ts';
-import { usageError } from '../invocation/cli-error.ts';
 import { type Invocation, parseCount, parseDurationMs } from '../invocation/invocation.ts';
+import { parseWords } from '../invocation/lists.ts';
 import type { WrittenMachine } from '../production/production-directory.ts';
 
 const WAIT_DEFAULT_MS = 5 * 60_000;
@@ -49,16 +49,16 @@ export function addChangeOptions(command: Command): Command {
     .option('--yes', 'do not ask')
     .option('--if-config <n>', 'only if config entry #n is in force', parseConfigIndex)
     .option('--if-plan <hash>', 'only if the plan is still the one with this hash')
-    .option('--wait [duration]', 'wait this long for completion (default: 5m)', parseWait)
+    .option('--wait [duration]', 'wait this long for completion (default: 5m)', parseDurationMs)
     .option('--no-wait', 'return once the change has started');
   return addAllowOption(command).option('--steal', 'take over the lock of another operator');
 }
 
 export function addAllowOption(command: Command): Command {
   return command.addOption(
-    new Option('--allow <risk>', 'accept a risk reported by a check')
+    new Option('--allow <risk,...>', 'accept a risk reported by a check')
       .choices(ALLOWANCES)
-      .argParser(collectedRisk),
+      .argParser((text) => parseWords('--allow', text, ALLOWANCES, 'a known risk')),
   );
 }
 
@@ -66,18 +66,7 @@ export function brokerGroupOption(): Option {
   return new Option('--broker-group, --group <id>', 'broker group, where the cluster has several');
 }
 
-/** Parses a repeatable --allow. A custom parser replaces commander's check of the choices, so it is repeated here. */
-function collectedRisk(text: string, before: readonly Allowance[] = []): readonly Allowance[] {
-  const risk = ALLOWANCES.find((each) => each === text);
-  if (risk !== undefined) return [...before, risk];
-  throw usageError(`--allow '${text}' is not a known risk`, `one of ${ALLOWANCES.join(', ')}`);
-}
-
 const parseConfigIndex = parseCount('--if-config', 0, Number.MAX_SAFE_INTEGER);
-
-function parseWait(text: string): number {
-  return parseDurationMs(text);
-}
 
 export function optionsOf(
   { environment }: Invocation,

@@ -2,7 +2,9 @@
  * Runs a move, a rebalance or a retirement as change.ts runs a change of members: plan, confirm, begin, watch. The leader
  * of the catalogue's group does the work, so it goes on after Ctrl-C, and the same command watches it again.
  */
+
 import { type Command, Option } from 'commander';
+import { splitList } from '../../base/split-list.ts';
 import { delay } from '../../io/pause.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import type { MovePlan, MoveProgress, Wish } from '../../protocol/requests/moves.ts';
@@ -57,11 +59,7 @@ export function addMoveOptions(command: Command): Command {
     .option('--dry-run', 'print the plan, and change nothing')
     .option('--yes', 'do not ask')
     .option('--if-plan <hash>', 'only if the plan is still the one with this hash')
-    .option(
-      '--accept-skips <groups>',
-      'consumer groups that the plan warns of',
-      (text, before: readonly string[] = []) => [...before, ...text.split(',')],
-    )
+    .option('--accept-skips <group,...>', 'consumer groups that the plan warns of', splitList)
     .option('--wait [duration]', 'wait this long for completion (default: 5m)', (text) =>
       parseDurationMs(text),
     )

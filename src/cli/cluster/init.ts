@@ -12,10 +12,11 @@ import { parseGroupId } from '../invocation/broker-group-name.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount } from '../invocation/invocation.ts';
+import { parseList } from '../invocation/lists.ts';
+import { nodeIdOf, parseMembers } from '../invocation/members.ts';
 import { siteNameOf } from '../invocation/site-name.ts';
 import { parseAddresses } from '../invocation/target.ts';
 import type { Verb } from '../invocation/verb.ts';
-import { nodeIdOf } from '../member/member.ts';
 import { jsonLine } from '../output/json.ts';
 import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../production/admin-from.ts';
 import { bootstrapped } from '../production/bootstrap.ts';
@@ -66,7 +67,7 @@ Examples:
     --cluster-id payments --access-mode local-admin --namesrv 10.0.0.1:9876`,
   build: (command, run) =>
     void command
-      .requiredOption('--voters <list>', 'the founders: n1=host:port,n2=host:port,...')
+      .requiredOption('--voters <id=host:port,...>', 'the founders')
       .requiredOption('--cluster-id <id>', 'name of the cluster')
       .option('--broker-group, --group-id <id>', 'name of the broker group', FIRST_GROUP_ID)
       .option(
@@ -74,8 +75,8 @@ Examples:
         'this many broker groups on the same machines (default: 1)',
         parseCount('--groups', 1, BROKERS_PER_MACHINE_MAX),
       )
-      .option('--regions <list>', 'the region of each founder: n1=east,n2=east,...')
-      .option('--zones <list>', 'the zone of each founder: n1=east-1,n2=east-2,...')
+      .option('--regions <id=name,...>', 'the region of each founder: n1=east,n2=east,...')
+      .option('--zones <id=name,...>', 'the zone of each founder: n1=east-1,n2=east-2,...')
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
       .addOption(new Option('--access-mode <mode>', 'who needs credentials').choices(ACCESS_MODES))
       .option(...ADMIN_FROM_OPTION)
@@ -179,20 +180,8 @@ function groupsOf<Node extends Member>(
 }
 
 function votersOf({ voters: text, allowEven }: InitOptions): readonly Member[] {
-  const voters = text
-    .split(',')
-    .filter((part) => part !== '')
-    .map((part) => {
-      const cut = part.indexOf('=');
-      if (cut < 1) throw usageError(`--voters: '${part}' is not name=host:port`);
-      const [address = ''] = parseAddresses('--voters', part.slice(cut + 1));
-      return { nodeId: nodeIdOf(part.slice(0, cut)), raftAddress: address };
-    });
-  const isTwice = (of: (voter: Member) => string): boolean =>
-    new Set(voters.map(of)).size !== voters.length;
-  if (isTwice(({ nodeId }) => nodeId)) throw usageError('--voters names a node twice');
-  if (isTwice(({ raftAddress }) => raftAddress)) throw usageError('--voters has an address twice');
-  if (voters.length === 0 || voters.length > VOTER_COUNT_MAX) {
+  const voters = parseMembers('--voters', text);
+  if (voters.length > VOTER_COUNT_MAX) {
     throw usageError(
       `--voters names ${voters.length} nodes, a broker group requires 1 to ${VOTER_COUNT_MAX}`,
     );
@@ -215,7 +204,7 @@ function sitesOf(
   voters: readonly Member[],
 ): ReadonlyMap<string, string> {
   if (text === undefined) return new Map();
-  const pairs = text.split(',').map((part) => {
+  const pairs = parseList(flag, text).map((part) => {
     const cut = part.indexOf('=');
     if (cut < 1) throw usageError(`${flag}: '${part}' is not node=name`);
     return [part.slice(0, cut), siteNameOf(flag, part.slice(cut + 1))] as const;

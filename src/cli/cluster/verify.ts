@@ -13,6 +13,7 @@ import { FEW_AT_ONCE, forEachGroup } from '../invocation/each-group.ts';
 import { Interrupted } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
+import { parseList } from '../invocation/lists.ts';
 import { Progress } from '../invocation/progress.ts';
 import {
   comparisonOf,
@@ -38,9 +39,7 @@ export function addVerifyCommand(program: Command, run: Run): Command {
       'bytes read per second on each node: 20M, 1G (default: unlimited)',
       rateOf,
     )
-    .option('--node <ids>', 'only these nodes: n1,n3', (text) =>
-      text.split(',').map((id) => id.trim()),
-    )
+    .option('--node <id,...>', 'only these nodes: n1,n3', (text) => parseList('--node', text))
     .option('--skip <part>', 'derived: do not rebuild the state', skipOf)
     .addOption(brokerGroupOption())
     .addHelpText('after', HELP)
@@ -140,7 +139,7 @@ function rateOf(text: string): number {
 }
 
 function skipOf(text: string): 'derived' {
-  if (text === 'derived') return text;
+  if (text.toLowerCase() === 'derived') return 'derived';
   throw usageError(
     `--skip '${text}' is not a check that can be skipped`,
     'the only one is: derived',

@@ -28,9 +28,9 @@ import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type ImportTarget, writeImported } from '../invocation/imported-files.ts';
 import type { Invocation } from '../invocation/invocation.ts';
+import { nodeIdOf, parseMembers } from '../invocation/members.ts';
 import { readTextInput } from '../invocation/text-input.ts';
 import type { Verb } from '../invocation/verb.ts';
-import { nodeIdOf } from '../member/member.ts';
 import { jsonLine } from '../output/json.ts';
 import { labelled } from '../output/log-words.ts';
 import { type Paint, plural, printable } from '../output/text.ts';
@@ -66,7 +66,9 @@ Examples:
       .option('--node-id <name>', 'name of the node (default: dLegerSelfId, or n and brokerId)')
       .option('--cluster-id <id>', 'instead of brokerClusterName', parseName('--cluster-id'))
       .option('--broker-group, --group-id <id>', 'instead of brokerName', parseGroupId)
-      .option('--members <id=host:port,...>', 'all nodes of the broker group', parseMembers)
+      .option('--members <id=host:port,...>', 'all nodes of the broker group', (text) =>
+        parseMembers('--members', text),
+      )
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
       .option('--out <file>', 'output file (default: NODE.yaml, namesrv.yaml or users.yaml)')
       .option('--dry-run', 'print it instead')
@@ -175,15 +177,6 @@ function importedBroker(
 }
 
 const NAME_FORM = '1 to 64 of A-Z a-z 0-9 _ -';
-
-function parseMembers(text: string): ImportChoice['members'] {
-  return text.split(',').map((member) => {
-    const [, nodeId, raftAddress] = /^([^=]+)=(.+:\d+)$/.exec(member) ?? [];
-    if (nodeId === undefined || raftAddress === undefined)
-      throw usageError(`--members: '${member}' is not ID=HOST:PORT`);
-    return { nodeId: nodeIdOf(nodeId), raftAddress };
-  });
-}
 
 function parseName(option: string): (text: string) => string {
   return (text) => {

@@ -7,7 +7,6 @@ import {
   type QuotaPutRequest,
   type TopicChangeRequest,
 } from '../../protocol/broker-api.ts';
-import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import {
   type DiscardPlan,
   type DiscardSubject,
@@ -18,7 +17,7 @@ import { liteChoicesOf, parseDelays } from '../group/policy-options.ts';
 import { planOfDiscards } from '../invocation/confirm-discards.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
-import { parsePermission } from '../topic/topic-options.ts';
+import { parsePermission, parseTypes } from '../topic/topic-options.ts';
 import { durationMsOf, type Entry, NO_LIMITS, quotasOf, type Rule } from './model.ts';
 import { endsSuperUser, type Step, type StepIn, subjectOf } from './plan.ts';
 
@@ -193,14 +192,13 @@ function quotaRequest({ after, name }: StepIn<'quotas'>): QuotaPutRequest {
 
 function topicRequest(entry: Entry<'topics'>, before: Entry<'topics'> | null): TopicChangeRequest {
   const { name, permission, queues } = entry;
-  // Setting the same types again would enforce them for classic producers.
-  const types = entry.types === before?.types ? '' : (entry.types ?? '');
-  const named = EVERY_TYPE.filter((type) => types.split(',').includes(messageTypeName(type)));
+  // Unchanged types are left out, because a leader of 0.6.0 would bind classic producers to them.
+  const types = entry.types === before?.types ? undefined : entry.types;
   return {
     kind: 'topicChange',
     topic: name,
     mayCreate: true,
-    messageTypes: types === 'mixed' ? [ANY_TYPE] : named,
+    messageTypes: types === undefined ? [] : parseTypes(types),
     ...(queues !== undefined && { queueCount: queues }),
     ...(entry.fixed === true && { isFixed: true }),
     ...(permission !== undefined && { permission: parsePermission(permission) }),

@@ -108,7 +108,7 @@ test('a file with a problem changes nothing, and the message names the cause', a
     ['topics:', 2, /write \[\]/],
     ['topics: [{name: a, queus: 2}]', 2, /topics > a: unknown key 'queus': did you mean queues/],
     ['topics: [{queues: 2}]', 2, /item 1 > name: is missing/],
-    ['topics: [{name: a, maxRetention: 3}]', 2, /not a duration/],
+    ['topics: [{name: a, maxRetention: 3}]', 2, /not a valid duration/],
     ['topics:\n  - name: *', 2, /line 2/],
     ['topics: [{name: a}, {name: a}]', 4, /listed twice/],
     ['topics: [{name: a}, {name: b c}]', 4, /topic b c/],

@@ -7,6 +7,7 @@ import { parseToken } from '../../protocol/security/access-token.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
+import { parseList } from '../invocation/lists.ts';
 import { MATCH_OPTION, nameMatcher } from '../invocation/name-pattern.ts';
 import { readTextInput, secretProblem } from '../invocation/text-input.ts';
 import { isAsked, typedConfirmation } from '../invocation/typed-confirmation.ts';
@@ -40,7 +41,7 @@ export function addDefinitionsCommand(program: Command, run: Run): Command {
   noun
     .command('export')
     .description('print topics, consumer groups, users, rules and quotas as YAML, without secrets')
-    .option('--only <sections>', 'some of topics,groups,users,quotas', parseSections)
+    .option('--only <section,...>', 'some of topics,groups,users,quotas', parseSections)
     .option(...MATCH_OPTION)
     .addHelpText(
       'after',
@@ -70,15 +71,11 @@ export function addDefinitionsCommand(program: Command, run: Run): Command {
 }
 
 function parseSections(text: string): readonly Section[] {
-  return text
-    .trim()
-    .toLowerCase()
-    .split(/[\s,]+/)
-    .map((word) => {
-      const section = SECTIONS.find((each) => each === word || each === `${word}s`);
-      if (section !== undefined) return section;
-      throw usageError(`--only '${word}' is not a section`, `use ${SECTIONS.join(', ')}`);
-    });
+  return parseList('--only', text.toLowerCase()).map((word) => {
+    const section = SECTIONS.find((each) => each === word || each === `${word}s`);
+    if (section !== undefined) return section;
+    throw usageError(`--only '${word}' is not a section`, `use ${SECTIONS.join(', ')}`);
+  });
 }
 
 async function exportAll(

@@ -1,14 +1,14 @@
 /** Topics, groups, users and quotas as a definitions file has them. Values are normalized, so equal settings compare equal. */
 
 import { assert } from '../../base/assert.ts';
-import { exactDurationText, parseDuration } from '../../base/quantities.ts';
+import { exactDurationText, parsePeriod } from '../../base/quantities.ts';
 import type {
   GroupDescription,
   TopicDescription,
   UserDescription,
 } from '../../protocol/broker-api.ts';
 import { type DelayFields, delayFieldsOf } from '../../protocol/group-policy.ts';
-import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
+import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import {
   QUOTA_MEASURES,
   QUOTA_SCOPES,
@@ -152,7 +152,7 @@ export function ruleText({ actions, effect, pattern, resource, sources }: Rule):
 }
 
 export function typesValue(types: readonly number[]): string {
-  const known = EVERY_TYPE.filter((type) => types.includes(type));
+  const known = EVERY_TYPE.filter((type) => types.includes(type) || types.includes(ANY_TYPE));
   return known.length === EVERY_TYPE.length ? 'mixed' : known.map(messageTypeName).join();
 }
 
@@ -168,5 +168,5 @@ export function durationValue(ms: number): string {
 
 /** The inverse of {@link durationValue}. */
 export function durationMsOf(value = 'none'): number {
-  return parseDuration(value, 1) ?? 0;
+  return parsePeriod(value) ?? 0;
 }

@@ -1,28 +1,26 @@
 /** Reads a definitions file, YAML or JSON, and reports its problems together. */
+
 import * as z from 'zod';
-import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
+import { parseSwitch } from '../../base/quantities.ts';
+import { splitList } from '../../base/split-list.ts';
 import { nearestWord } from '../../config/nearest-word.ts';
 import { lineProblemText, parseYaml } from '../../config/yaml-file.ts';
-import {
-  EVERY_TYPE,
-  MESSAGE_TYPES,
-  type MessageType,
-} from '../../protocol/message/message-types.ts';
+import { QUEUE_COUNT_MAX } from '../../protocol/new-topic.ts';
 import type { QuotaMeasure } from '../../protocol/quota.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../protocol/security/access.ts';
 import { parseAddressRange } from '../../protocol/security/address-range.ts';
 
 import { mapAllTopicSettings } from '../../protocol/topic-settings.ts';
 
-import { LITE_MODELS, parseDelays } from '../group/policy-options.ts';
+import { ATTEMPTS_MAX, LITE_MODELS, parseDelays } from '../group/policy-options.ts';
 
-import { CliError, usageError } from '../invocation/cli-error.ts';
+import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import { parseCount } from '../invocation/invocation.ts';
 import { duplicateMemberIn } from '../invocation/json-duplicates.ts';
 import { API_VERSION } from '../output/json.ts';
 import { parseLimit } from '../quota/quota.ts';
-import { parsePermission } from '../topic/topic-options.ts';
+import { parseKeptMs, parsePermission, parseTypes } from '../topic/topic-options.ts';
 import { permissionText } from '../topic/topic-output.ts';
 import {
   backoffValue,
@@ -32,9 +30,6 @@ import {
   typesValue,
 } from './model.ts';
 import { problemsError } from './problems.ts';
-
-const QUEUE_COUNT_MAX = 1_024;
-const ATTEMPTS_MAX = 1_000;
 
 const text = z
   .union([z.string(), z.number(), z.boolean()], {
@@ -49,8 +44,7 @@ function oneOf<const Word extends string>(words: readonly Word[]) {
 
 /** A list, or its items separated by commas. */
 function listOf<Item extends z.ZodType>(item: Item) {
-  const split = (value: unknown) =>
-    typeof value === 'string' ? value.split(/[\s,]+/).filter((word) => word !== '') : value;
+  const split = (value: unknown) => (typeof value === 'string' ? splitList(value) : value);
   return z.preprocess(split, z.array(item, { error: 'must be a list' }));
 }
 
@@ -82,15 +76,8 @@ function mapOf<Shape extends z.ZodRawShape>(shape: Shape) {
 }
 
 const isFilled = ({ length }: { readonly length: number }): boolean => length > 0;
-const flag = text.pipe(z.stringbool({ error: 'must be true or false' }));
-const duration = parsedBy((value) => {
-  const ms = ['0', 'none'].includes(value.toLowerCase()) ? 0 : parseDuration(value, Number.NaN);
-  if (ms !== null && Number.isSafeInteger(ms)) return durationValue(ms);
-  throw usageError(
-    `'${value}' is not a duration`,
-    ambiguityOf(value, 'duration') ?? 'write 12h, 30d or none',
-  );
-});
+const flag = text.transform(parseSwitch).pipe(z.boolean('must be true or false'));
+const duration = parsedBy(parseKeptMs('value')).transform(durationValue);
 const named = {
   name: text.refine(isFilled, 'is empty'),
   brokerGroups: listOf(text).refine(isFilled, 'is empty').exactOptional(),
@@ -101,11 +88,9 @@ const topic = mapOf({
   queues: parsedBy(parseCount('value', 1, QUEUE_COUNT_MAX)).exactOptional(),
   fixed: flag.refine((isFixed) => isFixed, 'must be true or left out').exactOptional(),
   permission: parsedBy((value) => permissionText(parsePermission(value))).exactOptional(),
-  types: listOf(oneOf([...(Object.keys(MESSAGE_TYPES) as MessageType[]), 'mixed']))
+  types: listOf(parsedBy((value) => parseTypes(value, 'value')))
     .refine(isFilled, 'is empty')
-    .transform((words) =>
-      typesValue(words.flatMap((word) => (word === 'mixed' ? EVERY_TYPE : MESSAGE_TYPES[word]))),
-    )
+    .transform((types) => typesValue(types.flat()))
     .exactOptional(),
   ...mapAllTopicSettings('option', {
     duration: () => duration.exactOptional(),
@@ -139,7 +124,7 @@ const rule = mapOf({
   sources: z
     .unknown()
     .refine(
-      (value) => typeof value !== 'string' || /[^\s,]/.test(value),
+      (value) => typeof value !== 'string' || splitList(value).length > 0,
       'is empty; write [] for every address',
     )
     .pipe(listOf(network))

@@ -1,6 +1,8 @@
 /** Compares a definitions file with a cluster. Pure. */
 
+import { newTopicQueues } from '../../protocol/new-topic.ts';
 import { TOPIC_SETTING_LIST } from '../../protocol/topic-settings.ts';
+import { parseTypes } from '../topic/topic-options.ts';
 import { type Current, isBrokerTopic } from './current.ts';
 import {
   type Definitions,
@@ -43,6 +45,8 @@ export function planOf(
   current: Current,
   { prune }: { readonly prune?: true },
 ): Plan {
+  const all = [...current.values()].flatMap(({ topics = [] }) => topics);
+  const known = new Map(all.map((topic) => [topic.name, topic]));
   const compared = [...current].flatMap(([brokerGroup, has]): readonly Step[] => {
     const consumerGroups = [...(has.groups ?? []), ...(wanted.groups ?? [])];
     const letterTopics = new Set(consumerGroups.map(({ deadLetterTopic }) => deadLetterTopic));
@@ -50,7 +54,9 @@ export function planOf(
       action === 'delete' && (isBrokerTopic(name) || letterTopics.has(name));
     const sides = { brokerGroup, has, wanted };
     return [
-      ...compare('topics', sides).filter((step) => !isSpared(step)),
+      ...compare('topics', sides)
+        .filter((step) => !isSpared(step))
+        .map((step) => withQueues(step, current, known)),
       ...compare('groups', sides),
       ...compare('users', sides),
       ...compare('quotas', sides).filter((step) => !createsNoLimit(step)),
@@ -69,6 +75,24 @@ export function planOf(
       ...superUserProblems(steps, current),
     ],
   };
+}
+
+/** A topic without `queues` gets those that it has in another broker group, or else those of `topic create`. */
+function withQueues(
+  step: StepIn<'topics'>,
+  current: Current,
+  known: ReadonlyMap<string, Entry<'topics'>>,
+): StepIn<'topics'> {
+  if (step.action !== 'create' || step.after === null || step.after.queues !== undefined)
+    return step;
+  const { fixed, name, once, types = 'mixed' } = step.after;
+  const queues = known.get(name)?.queues;
+  const wish = { type: parseTypes(types), fixed, once: durationMsOf(once) };
+  const after = {
+    ...step.after,
+    ...(queues === undefined ? newTopicQueues(wish, current.size) : { queues }),
+  };
+  return { ...step, after, changes: changesOf({}, after) };
 }
 
 function isAdministrator(user: Entry<'users'> | null): boolean {

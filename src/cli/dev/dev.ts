@@ -3,7 +3,7 @@ import { type Command, Option } from 'commander';
 import { PORT_MAX } from '../../base/port.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
-import { parseCount, type Run } from '../invocation/invocation.ts';
+import { parseCount, parseSizeBytes, type Run } from '../invocation/invocation.ts';
 
 const GROUP_COUNT_MAX = 3;
 /** Three groups of five nodes with four ports each, and two name servers. */
@@ -100,7 +100,7 @@ function parseNodeCount(flag: string) {
 }
 
 function parseSegmentSize(text: string): number {
-  const bytes = parseCount(
+  const bytes = parseSizeBytes(
     '--segment-size-bytes',
     SEGMENT_SIZE_BYTES_MIN,
     SEGMENT_SIZE_BYTES_MAX,

@@ -1,10 +1,11 @@
 /** `mq-raft export`: the way back to RocketMQ, without stopping the applications. */
+
 import { type Command, Option } from 'commander';
+import { splitList } from '../../base/split-list.ts';
 import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { delay } from '../../io/pause.ts';
 import { isExportable } from '../../protocol/requests/exports.ts';
 import {
-  collected,
   explainSourceError,
   openSource,
   type SourceFlags,
@@ -71,7 +72,7 @@ export function addExportCommand(program: Command, run: RunCommand): Command {
     .command('export')
     .description('copy messages and offsets to a running RocketMQ cluster: the way back')
     .argument('[namesrv]', 'its name servers, host:port,...')
-    .option('--without-topic <name>', 'not this topic; repeatable', collected, [])
+    .option('--without-topic <name,...>', 'not these topics', splitList, [])
     .option('--rate <number>', 'messages per second at most', parseCount('--rate', 1, RATE_MAX))
     .option('--once', 'copy the existing messages, set the offsets and exit')
     .addOption(

@@ -10,6 +10,7 @@ import { confirmDiscards } from '../invocation/confirm-discards.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { MATCH_OPTION, nameMatcher } from '../invocation/name-pattern.ts';
+import { parsePlace } from '../invocation/past-time.ts';
 import { noteAbsence } from '../invocation/silent-groups.ts';
 import { planText } from '../output/discards.ts';
 import { groupDeletedJson, groupJson, ownText, policyLines } from './group-policy-output.ts';
@@ -28,7 +29,7 @@ import {
   SET_HELP,
   withPolicy,
 } from './policy-options.ts';
-import { parseTarget, RESET_HELP, type ResetOptions, reset } from './reset-offset.ts';
+import { RESET_HELP, type ResetOptions, reset } from './reset-offset.ts';
 import { addUnsubscribeCommand } from './unsubscribe.ts';
 import {
   addPruneCommand,
@@ -86,7 +87,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
     .requiredOption(
       '--to <place>',
       "earliest, latest, 2026-11-20T10:03:00Z, '2h ago', or an offset",
-      parseTarget,
+      parsePlace('--to'),
     )
     .option('--queue <n>', 'only this queue', parseCount('--queue', 0, QUEUE_ID_MAX))
     .addOption(brokerGroupOption())

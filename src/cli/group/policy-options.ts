@@ -20,7 +20,7 @@ export function liteChoicesOf(model: string) {
   return { isExclusive: model === 'exclusive', isWildcard: model === 'wildcard' };
 }
 
-const ATTEMPTS_MAX = 1_000;
+export const ATTEMPTS_MAX = 1_000;
 /** RocketMQ's own delays. */
 const DEFAULT_DELAYS: DelayFields = { firstDelayMs: 0, lastDelayMs: 0 };
 

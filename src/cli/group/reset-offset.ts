@@ -1,6 +1,5 @@
 /** `group reset-offset`: parses the target, and moves the consumer group there. */
 
-import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
 import { GroupUnclear } from '../../client/admin-client.ts';
 import { resetAsPlanned, resetQuestion } from '../../client/removal-calls.ts';
 import type { CallOptions } from '../../client/routing-client.ts';
@@ -9,6 +8,7 @@ import { discardedCount } from '../../protocol/requests/discards.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
+import { type Place, targetOf } from '../invocation/past-time.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
 import { resetJson, resetText, totalOf } from './group-output.ts';
 
@@ -33,26 +33,6 @@ Examples:
   mq-raft group reset-offset billing --topic orders --to 2026-11-20T10:03:00Z
   mq-raft group reset-offset billing --topic orders --queue 2 --to 1500`;
 
-type Place = ResetTarget | { readonly kind: 'ago'; readonly agoMs: number };
-
-export function parseTarget(text: string): Place {
-  const word = text.trim().toLowerCase();
-  if (word === 'earliest' || word === 'latest') return { kind: word };
-  if (/^\d{1,15}$/.test(word)) return { kind: 'offset', offset: Number(word) };
-  const agoMs = parseDuration(
-    /^-(.*[a-z])$|^(.+?) *ago$/i.exec(text.trim())?.slice(1).join('') ?? '',
-    1_000,
-  );
-  if (agoMs !== null) return { kind: 'ago', agoMs };
-  const atMs = parseTime(text);
-  if (atMs !== null) return { kind: 'time', atMs };
-  throw usageError(
-    `--to '${text}' is not a position`,
-    ambiguityOf(text, 'duration') ??
-      "earliest, latest, an offset, '2h ago', or a time as 2026-11-20T10:03:00Z",
-  );
-}
-
 export async function reset(
   invocation: Invocation,
   consumerGroup: string,
@@ -61,8 +41,7 @@ export async function reset(
   const { brokerGroup: named, signal, output, paint } = invocation;
   const client = invocation.client();
   const nowMs = invocation.environment.clock.wallMs();
-  const to: ResetTarget =
-    wanted.kind === 'ago' ? { kind: 'time', atMs: Math.max(0, nowMs - wanted.agoMs) } : wanted;
+  const to: ResetTarget = targetOf(wanted, nowMs);
   const intent = { group: consumerGroup, topic, queueId: queue, to };
   const ask = (
     brokerGroup: string | undefined,

@@ -1,6 +1,7 @@
 /** `mq-raft import`: migrates a running RocketMQ cluster without stopping its applications. */
 
 import { type Command, Option } from 'commander';
+import { splitList } from '../../base/split-list.ts';
 import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import type { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
 import { problemsError } from '../definitions/problems.ts';
@@ -9,6 +10,7 @@ import { Interrupted } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { ImportTarget } from '../invocation/imported-files.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { parseList } from '../invocation/lists.ts';
 import { Progress } from '../invocation/progress.ts';
 import { printable } from '../output/text.ts';
 import { countsText, type MigrationState } from './advice.ts';
@@ -31,7 +33,6 @@ import {
 } from './readiness.ts';
 import { outlineOf, showPlan, showState } from './report.ts';
 import {
-  collected,
   explainSourceError,
   openSource,
   type SourceFlags,
@@ -87,8 +88,8 @@ export function addImportCommand(program: Command, run: Run): Command {
       'import topics, consumer groups, messages and offsets of a running RocketMQ cluster',
     )
     .argument('<namesrv>', 'its name servers, host:port,...')
-    .option('--topic <name>', 'only this topic; repeatable', collected, [])
-    .option('--without-topic <name>', 'not this topic; repeatable', collected, [])
+    .option('--topic <name,...>', 'only these topics', (text) => parseList('--topic', text), [])
+    .option('--without-topic <name,...>', 'not these topics', splitList, [])
     .addOption(
       new Option('--from <which>', 'unconsumed messages, all messages, or only new ones')
         .choices(BEGINNINGS)

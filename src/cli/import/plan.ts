@@ -14,6 +14,7 @@ import type {
 import type { ImportProgress } from '../../protocol/broker-api.ts';
 import type { DelayFields } from '../../protocol/group-policy.ts';
 import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
+import { ATTEMPTS_MAX } from '../group/policy-options.ts';
 import { ownersOf, RETRY } from './retry-owners.ts';
 
 /** The observed state of one RocketMQ broker. */
@@ -86,7 +87,6 @@ const SYSTEM_GROUPS =
 
 /** A first attempt, and RocketMQ's 16 retries. */
 const ATTEMPTS_DEFAULT = 17;
-const ATTEMPTS_MAX = 1_000;
 
 export const isSystemGroup = (group: string): boolean =>
   group === IMPORT_GROUP || SYSTEM_GROUPS.test(group);

@@ -21,6 +21,7 @@ import { FIXED_WORDS } from '../../config/rocketmq/fixed-keys.ts';
 import type { Clock } from '../../io/clock.ts';
 import { CLUSTER_SETTINGS } from '../../protocol/cluster-settings.ts';
 import type { StoredMessage } from '../../protocol/message/message-record.ts';
+import { QUEUE_COUNT_MAX } from '../../protocol/new-topic.ts';
 import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import { type CarriedSetting, carriedSettings } from './carried-settings.ts';
@@ -28,7 +29,6 @@ import { type ImportPlan, MAY_READ, type SourceBroker } from './plan.ts';
 import { isForeignRetry } from './retry-owners.ts';
 
 /** The broker's limit (docs/limits.md). */
-export const QUEUE_COUNT_MAX = 1_024;
 /** RocketMQ's ordinal of version 5.0.0. */
 const VERSION_5 = 413;
 const DAY_SECONDS = 86_400;

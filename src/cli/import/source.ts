@@ -1,5 +1,7 @@
 /** Opens and surveys the RocketMQ cluster that a command names. */
+
 import type { Command } from 'commander';
+import { splitList } from '../../base/split-list.ts';
 import { type AccessKeys, SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
@@ -24,9 +26,9 @@ export function withSourceFlags(command: Command): Command {
     .option('--rocketmq-cert <file>', 'client certificate for RocketMQ, PEM')
     .option('--rocketmq-key <file>', 'its key, if that is in another file')
     .option(
-      '--rocketmq-name <name>',
-      "accept this name in a server's certificate; repeatable",
-      collected,
+      '--rocketmq-name <name,...>',
+      "accept this name in a server's certificate",
+      splitList,
       [],
     );
 }
@@ -99,9 +101,4 @@ export function explainSourceError(
     return new CliError({ exit: CLI_EXIT.unavailable, what, why, todo });
   }
   return new CliError({ exit: CLI_EXIT.refused, what: `${where} refuses`, why, todo: remedy });
-}
-
-/** Collects the values of a repeatable option. */
-export function collected(value: string, before: readonly string[]): readonly string[] {
-  return [...before, ...value.split(',').filter((name) => name !== '')];
 }

@@ -4,8 +4,10 @@
  *
  * The local cluster precedes the current context, because the working directory is the more recent choice.
  */
+
 import { oddCharacterIn } from '../../base/odd-characters.ts';
-import { PORT_MAX } from '../../base/port.ts';
+import { PORT_MAX, portIn } from '../../base/port.ts';
+import { splitList } from '../../base/split-list.ts';
 import { usageError } from './cli-error.ts';
 import { type Context, contextNamed, readContexts } from './contexts.ts';
 import type { CliEnvironment, Target } from './environment.ts';
@@ -89,21 +91,18 @@ function givenOf(options: TargetOptions, variables: CliEnvironment['variables'])
   return null;
 }
 
-/** Parses a list of `host:port`, separated by commas or, as in RocketMQ, semicolons. */
+/** Parses a list of `host:port`. */
 export function parseAddresses(name: string, text: string): readonly string[] {
-  const addresses = text
-    .split(/[,;]/)
-    .map((address) => address.trim())
-    .filter((address) => address !== '');
+  const addresses = splitList(text);
   if (addresses.length === 0) throw usageError(`${name} names no address`, 'give host:port');
-  for (const address of addresses) {
-    const odd = oddCharacterIn(address);
-    if (odd !== null) throw usageError(`${name}: '${address}' has ${odd}`, 'type it again');
-    if (/\s/.test(address))
-      throw usageError(`${name}: '${address}' has a space`, 'separate addresses with commas');
-    const port = Number(/:(\d{1,5})$/.exec(address)?.[1] ?? 0);
-    if (port >= 1 && port <= PORT_MAX && address.lastIndexOf(':') > 0) continue;
-    throw usageError(`${name}: '${address}' is not host:port`, 'for example 127.0.0.1:9876');
-  }
-  return addresses;
+  return addresses.map((address) => parseAddress(name, address));
+}
+
+export function parseAddress(name: string, text: string): string {
+  const address = text.trim();
+  const odd = oddCharacterIn(address);
+  if (odd !== null) throw usageError(`${name}: '${address}' has ${odd}`, 'type it again');
+  const port = portIn(address) ?? 0;
+  if (port >= 1 && port <= PORT_MAX) return address;
+  throw usageError(`${name}: '${address}' is not host:port`, 'for example 127.0.0.1:9876');
 }

@@ -1,5 +1,7 @@
 /** Decides whether a command uses TLS, from flags, variables and the context. */
+
 import { resolve } from 'node:path';
+import { parseSwitch } from '../../base/quantities.ts';
 import { usageError } from './cli-error.ts';
 import type { CliEnvironment, TlsChoice } from './environment.ts';
 
@@ -22,14 +24,11 @@ export function chosenTls(
   const { MQ_RAFT_CA: ca = '', MQ_RAFT_TLS: tls = '' } = variables;
   const chosen = tlsOfFlags(flags) ?? tlsOfFlags(ca === '' ? {} : { ca });
   if (chosen !== null) return chosen;
-  const word = tls.trim().toLowerCase();
+  const isOn = tls.trim() !== '' && parseSwitch(tls);
   if (tls === 'true' || tls === '1') return { caPath: null };
   // Other spellings leave the context's authority in force.
-  if (ofContext !== null || NO.includes(word)) return ofContext;
-  if (YES.includes(word)) return { caPath: null };
+  if (ofContext !== null || isOn === false) return ofContext;
+  if (isOn) return { caPath: null };
   // Plain text would expose the credentials.
   throw usageError(`MQ_RAFT_TLS is '${tls}'`, 'set it to true or false');
 }
-
-const YES = ['true', '1', 'yes', 'on'];
-const NO = ['', 'false', '0', 'no', 'off'];

@@ -1,19 +1,18 @@
 /** `mq-raft member`: lists and changes the members of a broker group. */
 
 import { type Command, Option } from 'commander';
-import { NODE_ID, NodeId } from '../../base/units.ts';
 import { ALLOWANCES, type Allowance } from '../../protocol/admin/admin-plan.ts';
 import { addStaleOption, askGroup, type StaleFlag } from '../change/admin-question.ts';
 import { catchupJsonLine, catchupText } from '../change/catchup-output.ts';
 import { runChange } from '../change/change.ts';
 import { addChangeOptions, type ChangeFlags, WAIT_COPY_MS } from '../change/change-options.ts';
-import { usageError } from '../invocation/cli-error.ts';
 import { shellWord } from '../invocation/command-words.ts';
 import { forEachGroup } from '../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
 import { groupFlag } from '../invocation/invocation.ts';
-import { parseAddresses } from '../invocation/target.ts';
+import { nodeIdOf } from '../invocation/members.ts';
+import { parseAddress } from '../invocation/target.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
 import { addProductionOptions, type ProductionFlags } from '../production/production-flags.ts';
 import { joinerFolder } from './joiner-folder.ts';
@@ -68,7 +67,7 @@ Examples:
       run(
         self,
         async (invocation) => {
-          const raftAddress = addressOf(options.addr);
+          const raftAddress = parseAddress('--addr', options.addr);
           const change = {
             kind: 'add' as const,
             nodeId: nodeIdOf(name),
@@ -222,7 +221,7 @@ Examples:
             kind: 'replace' as const,
             oldNodeId: nodeIdOf(old),
             newNodeId: nodeIdOf(name),
-            raftAddress: options.addr === undefined ? '' : addressOf(options.addr),
+            raftAddress: options.addr === undefined ? '' : parseAddress('--addr', options.addr),
             ...locationOf(options),
           };
           const allow = allowances({
@@ -345,19 +344,6 @@ function nodesArgument(command: Command, what: string): Command {
 
 export function nodeArgument(command: Command, what: string): Command {
   return command.argument('<node>', what);
-}
-
-export function nodeIdOf(name: string): NodeId {
-  if (!NODE_ID.test(name)) {
-    throw usageError(`'${name}' is not a valid node id`, '1 to 64 of A-Z a-z 0-9 _ -');
-  }
-  return NodeId(name);
-}
-
-function addressOf(text: string): string {
-  const [address, ...others] = parseAddresses('--addr', text);
-  if (address === undefined || others.length > 0) throw usageError('--addr takes one address');
-  return address;
 }
 
 /** The risks whose flags were given. */

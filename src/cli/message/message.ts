@@ -1,11 +1,10 @@
 /** `mq-raft message peek|tail|recall`. Reading a message does not consume it. */
 
 import type { Command } from 'commander';
-import { parseTime } from '../../base/quantities.ts';
 import { QueueOffset } from '../../base/units.ts';
 import type { Located, OnSilentGroup } from '../../client/every-group.ts';
 import { delay } from '../../io/pause.ts';
-import type { DeliveredMessage, TopicDescription } from '../../protocol/broker-api.ts';
+import type { DeliveredMessage, ResetTarget, TopicDescription } from '../../protocol/broker-api.ts';
 import { offsetBefore } from '../../protocol/fork-offsets.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
@@ -13,6 +12,7 @@ import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-
 import { Interrupted } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { type Place, parsePlace, targetOf } from '../invocation/past-time.ts';
 import { noteAbsence } from '../invocation/silent-groups.ts';
 import { requireConfirmed } from '../invocation/unconfirmed.ts';
 import { jsonLine } from '../output/json.ts';
@@ -27,10 +27,8 @@ const PEEKED_MAX = 1_000_000;
 const QUEUE_ID_MAX = 1_023;
 const TAIL_PERIOD_MS = 500;
 
-type Start = 'earliest' | 'latest' | { readonly atMs: number } | { readonly offset: number };
-
 interface PeekOptions {
-  readonly from: Start;
+  readonly from?: Place;
   readonly queue?: number;
   readonly limit: number;
 }
@@ -51,9 +49,8 @@ export function addMessageCommand(program: Command, run: Run): Command {
     .argument('<topic>', 'an existing topic')
     .option(
       '--from <place>',
-      'latest, earliest, a time, or an offset of --queue',
-      parseStart,
-      'latest',
+      "latest (the default), earliest, a time, '2h ago', or an offset of --queue",
+      parsePlace('--from'),
     )
     .option('--queue <n>', 'only this queue', parseCount('--queue', 0, QUEUE_ID_MAX))
     .option(
@@ -118,17 +115,6 @@ async function recall(
   return CLI_EXIT.ok;
 }
 
-function parseStart(text: string): Start {
-  if (text === 'earliest' || text === 'latest') return text;
-  if (/^\d{1,15}$/.test(text)) return { offset: Number(text) };
-  const atMs = parseTime(text);
-  if (atMs !== null) return { atMs };
-  throw usageError(
-    `--from '${text}' is not a position`,
-    'latest, earliest, a time as 2026-11-20T10:03:00Z, or an offset',
-  );
-}
-
 type Queue = Located<TopicDescription['queues'][number]>;
 
 /** A fixed queue is read in each broker group that has messages of it. */
@@ -152,9 +138,10 @@ interface Cursor {
 async function peek(
   invocation: Invocation,
   topic: string,
-  { from, limit, queue }: PeekOptions,
+  { from: place = { kind: 'latest' }, limit, queue }: PeekOptions,
 ): Promise<CliExit> {
-  if (typeof from === 'object' && 'offset' in from && queue === undefined) {
+  const from = targetOf(place, Math.floor(invocation.environment.clock.wallMs()));
+  if (from.kind === 'offset' && queue === undefined) {
     throw usageError(`--from ${from.offset} is an offset and needs a queue`, 'give --queue too');
   }
   const { queues } = await invocation
@@ -173,7 +160,7 @@ async function peek(
       return { ...placeOf(each), next };
     }),
   );
-  if (from === 'latest') {
+  if (from.kind === 'latest') {
     const all = await Promise.all(cursors.map((cursor) => restOf(invocation, topic, cursor)));
     for (const message of byTime(all.flat()).slice(-limit)) show(invocation, message);
     if (all.flat().length === 0) noteNone(invocation, `topic ${topic} is empty`);
@@ -198,12 +185,12 @@ async function startOf(
   invocation: Invocation,
   topic: string,
   queue: Queue,
-  from: Start,
+  from: ResetTarget,
   limit: number,
 ): Promise<number> {
   const { minOffset, nextOffset } = queue;
-  if (from === 'earliest') return minOffset;
-  if (from === 'latest') {
+  if (from.kind === 'earliest') return minOffset;
+  if (from.kind === 'latest') {
     const back = (queueOffset: QueueOffset, backCount: number) =>
       invocation
         .client()
@@ -213,7 +200,7 @@ async function startOf(
         );
     return Math.max(minOffset, await offsetBefore(nextOffset, Math.min(limit, LATEST_MAX), back));
   }
-  if ('offset' in from) return from.offset;
+  if (from.kind === 'offset') return from.offset;
   return invocation
     .client()
     .offsetAtTime({ topic, ...placeOf(queue), atMs: from.atMs }, invocation.reading);
@@ -297,7 +284,7 @@ async function tail(invocation: Invocation, topic: string, { max }: TailOptions)
           invocation,
           topic,
           queue,
-          isFirst ? 'latest' : 'earliest',
+          { kind: isFirst ? 'latest' : 'earliest' },
           PEEKED_DEFAULT,
         );
         const cursor = cursors.get(name) ?? { ...place, next: start };

@@ -2,15 +2,23 @@
  * `mq-raft send`: sends one message, or many with a summary. Retries keep the message id, so each message is stored
  * once.
  */
+
 import { type Command, Option } from 'commander';
 import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
 import { onceEach } from '../../base/warn-once.ts';
+import { collected } from '../../config/repeated-options.ts';
 import type { OutgoingMessage } from '../../protocol/broker-api.ts';
 import { oncePropertiesOf } from '../../protocol/message/once-key.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
-import { type Invocation, parseCount, parseSizeBytes, type Run } from '../invocation/invocation.ts';
+import {
+  type Invocation,
+  parseCount,
+  parseSizeBytes,
+  parseTimeMs,
+  type Run,
+} from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { ClusterSender } from './cluster-sender.ts';
 import { receiptJson, receiptText } from './message-output.ts';
@@ -76,7 +84,7 @@ export function addSendCommand(program: Command, run: Run): Command {
     .option(
       '--once-since <time>',
       'ONCE_SINCE: the earliest time at which the key may have been sent',
-      parseSince,
+      parseTimeMs('--once-since'),
     )
     .option('--tag <tag>', 'tag that consumers can filter by')
     .option('--property <name=value>', 'property, may be repeated', collected, [])
@@ -111,17 +119,6 @@ export function addSendCommand(program: Command, run: Run): Command {
     .action((topic: string, body: string | undefined, options: SendOptions, command: Command) =>
       run(command, (invocation) => send(invocation, topic, body, options), 'write'),
     );
-}
-
-const collected = (value: string, before: readonly string[]): readonly string[] => [
-  ...before,
-  value,
-];
-
-function parseSince(text: string): number {
-  const atMs = parseTime(text);
-  if (atMs !== null) return atMs;
-  throw usageError(`--once-since '${text}' is not a time`, 'for example 2026-11-20T10:03:00Z');
 }
 
 /** `10m`, `2h30m`, or a time. */

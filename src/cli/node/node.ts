@@ -17,8 +17,9 @@ import { CliError } from '../invocation/cli-error.ts';
 import { forEachGroup } from '../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
+import { nodeIdOf } from '../invocation/members.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
-import { nodeArgument, nodeIdOf } from '../member/member.ts';
+import { nodeArgument } from '../member/member.ts';
 import { jsonLine } from '../output/json.ts';
 
 const status: Verb = {

@@ -22,7 +22,9 @@ import {
 } from './units.ts';
 
 const VOTERS = 'n1=10.0.0.1:10912,n2=mq2.example:10912,n3=[fd00::3]:10912';
-const INIT = ['init', '--production', '--cluster-id', 'pay', '--out', '/pay', '--voters', VOTERS];
+const PAY = ['init', '--production', '--cluster-id', 'pay'];
+const UNNAMED = [...PAY, '--out', '/pay'];
+const INIT = [...UNNAMED, '--voters', VOTERS];
 const NAMESRV = ['--namesrv', '10.0.0.1:9876,10.0.0.9:9876'];
 const ADD = ['add', 'n4', '--addr', '10.0.0.4:10912', '--ca', '/pay/ca/ca.crt'];
 
@@ -123,7 +125,7 @@ test('a second init keeps the key and the authority, and replaces nothing unaske
   equal(await group.run(...INIT, ...NAMESRV), 4);
   equal(await group.run(...INIT, ...NAMESRV, '--overwrite'), 0);
   deepEqual(group.terminal.files, before);
-  equal(await group.run(...INIT, ...NAMESRV, '--out', '/other'), 4);
+  equal(await group.run(...PAY, ...NAMESRV, '--voters', VOTERS, '--out', '/other'), 4);
   match(group.terminal.stderr.text, /context pay is for another cluster/);
 });
 
@@ -132,10 +134,10 @@ test('a further group needs its own name, and gets no folder for name servers th
   const { files, stdout } = group.terminal;
   const before = new Map(files);
   const voters = ['--voters', 'b1=10.0.0.7:10912,b2=10.0.0.8:10912,b3=10.0.0.9:10912'];
-  equal(await group.run(...INIT, ...NAMESRV, ...voters), 4);
+  equal(await group.run(...UNNAMED, ...NAMESRV, ...voters), 4);
   deepEqual(files, before);
   const from = stdout.text.length;
-  equal(await group.run(...INIT, ...NAMESRV, ...voters, '--group-id', 'b'), 0);
+  equal(await group.run(...UNNAMED, ...NAMESRV, ...voters, '--group-id', 'b'), 0);
   equal(brokerIn(group, '/pay/mq-raft-b1')['group-id'], 'b');
   const printed = stdout.text.slice(from);
   deepEqual(
@@ -159,7 +161,8 @@ for (const [what, args, exit] of [
 ] as const) {
   test(`init --production writes nothing for ${what}`, async () => {
     const group = new MemoryGroup();
-    equal(await group.run(...INIT, ...args), exit);
+    const hasVoters = args.some((word) => word === '--voters');
+    equal(await group.run(...(hasVoters ? UNNAMED : INIT), ...args), exit);
     equal(group.terminal.files.size, 0);
   });
 }

@@ -1,4 +1,5 @@
 /** `mq-raft prove`: loads a cluster, breaks it, and checks every message against its own record. */
+
 import { type Command, Option } from 'commander';
 import { MINUTE_MS, SECOND_MS } from '../../base/durations.ts';
 import { KIB, MIB } from '../../base/sizes.ts';
@@ -13,6 +14,7 @@ import {
   parseSizeBytes,
   type Run,
 } from '../invocation/invocation.ts';
+import { parseWords } from '../invocation/lists.ts';
 import { parseAddresses } from '../invocation/target.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
 import type { RunCli } from '../support/support-files.ts';
@@ -22,7 +24,7 @@ import { parseFaults } from './faults/fault.ts';
 import { Journal, refusal } from './journal.ts';
 import { planJson, resultJson, resultText } from './output.ts';
 import { deleteTopics, OwnCluster, type RunOther } from './own-cluster.ts';
-import { planText, RISKS, type Risk } from './plan.ts';
+import { planText, RISKS } from './plan.ts';
 import { devControlOf, type ProveOptions, planOf, requireSafety } from './prepare.ts';
 import { reportOf, UNFINISHED_REPORT } from './report/report.ts';
 import { type Setting, Trial } from './trial.ts';
@@ -43,7 +45,9 @@ export function addProveCommand(program: Command, run: Run, runCli: RunCli): Com
   return withLoadOptions(withFaultOptions(program.command('prove')))
     .description('load a cluster, break it, and check that it kept every promise')
     .option('--dev-dir <directory>', 'the --dir of `mq-raft dev`', './.mq-raft')
-    .option('--allow <risks>', `go on despite: ${RISKS.join(', ')}`, parseRisks)
+    .option('--allow <risk,...>', `go on despite: ${RISKS.join(', ')}`, (text) =>
+      parseWords('--allow', text, RISKS, 'a risk'),
+    )
     .option('--report <file>', 'the HTML report', 'mq-raft-prove.html')
     .option('--dry-run', 'print the plan, and change nothing')
     .option('--yes', 'do not ask')
@@ -72,7 +76,7 @@ function durationOption(flags: string, text: string, ms: number, shown: string):
 
 function withFaultOptions(command: Command): Command {
   return command
-    .option('--faults <names>', 'what to do, in this order: transfer,kill,pause', parseFaults)
+    .option('--faults <name,...>', 'what to do, in this order: transfer,kill,pause', parseFaults)
     .option('--commands <file>', 'your commands that break and restore a machine')
     .addOption(
       new Option('--watch [count]', 'cause no fault, but measure those that you cause (default: 1)')
@@ -124,15 +128,6 @@ function withLoadOptions(command: Command): Command {
       '--topics <prefix>',
       'with --server: the topics and consumer groups that you have made',
     );
-}
-
-function parseRisks(text: string, earlier: readonly Risk[] = []): readonly Risk[] {
-  const risks = text.split(',').map((name) => {
-    const risk = RISKS.find((each) => each === name.trim());
-    if (risk !== undefined) return risk;
-    throw usageError(`--allow: '${name}' is not a risk`, `there are ${RISKS.join(', ')}`);
-  });
-  return [...earlier, ...risks];
 }
 
 async function prove(

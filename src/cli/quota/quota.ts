@@ -1,7 +1,7 @@
 /** `mq-raft quota set|list|delete`. */
 
 import { type Command, Option } from 'commander';
-import { ambiguityOf, parseNumber, parseSize } from '../../base/quantities.ts';
+import { ambiguityOf, isNone, parseNumber, parseSize } from '../../base/quantities.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import {
   DEFAULT_QUOTA,
@@ -28,7 +28,6 @@ const DESCRIPTIONS: Readonly<Record<QuotaMeasure, string>> = {
   'receive-bytes': 'body bytes delivered per second',
   connections: 'connections that send or receive, per node',
 };
-const NO_LIMIT: readonly string[] = ['none', 'off', 'unlimited'];
 
 const SET_HELP = `
 Rates apply in each broker group. The name '*' sets the default for each user,
@@ -84,7 +83,7 @@ function changing(command: Command): Command {
 /** @returns 0 for no limit. The number 0 is refused, because it reads as "allow nothing". */
 export function parseLimit(measure: QuotaMeasure, text: string): number {
   const clean = text.normalize('NFKC').trim().toLowerCase();
-  if (NO_LIMIT.includes(clean)) return 0;
+  if (isNone(text)) return 0;
   const isBytes = measure.endsWith('bytes');
   const amount = measure === 'connections' ? clean : clean.replace(/\s*\/\s*s(ec(ond)?)?$/, '');
   const limit = isBytes ? parseSize(amount) : parseNumber(amount);

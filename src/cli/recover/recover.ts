@@ -25,12 +25,13 @@ import { surveySurvivor } from '../../store/offline/disaster-recovery/survivor.t
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseTimeMs, type Run } from '../invocation/invocation.ts';
+import { parseList } from '../invocation/lists.ts';
+import { nodeIdOf } from '../invocation/members.ts';
 import { Progress } from '../invocation/progress.ts';
 import { chosenClusterId, REJOIN_OPTION } from '../invocation/rejoin.ts';
-import { parseAddresses } from '../invocation/target.ts';
+import { parseAddress } from '../invocation/target.ts';
 import { confirmLoss } from '../invocation/typed-confirmation.ts';
 import { directoryOf, explainReadError, openStoreDirectory } from '../log/log-directory.ts';
-import { nodeIdOf } from '../member/member.ts';
 import { goneCountOf, lossPlanJson, lossPlanText } from './accepted-loss-output.ts';
 import { holdingsText, lossJsonLine, lossText, rangesText } from './lost-range-output.ts';
 import { acceptLoss, explainRecoverError, finishAcceptance } from './recover-execute.ts';
@@ -74,14 +75,16 @@ export function addRecoverCommand(program: Command, run: Run): Command {
     .description('continue without entries that are damaged on every node, offline')
     .argument('<dir...>', 'directories of the surviving nodes, which must be stopped')
     .requiredOption('--accept-loss <range>', 'first and last entry, as 1200-1203', parseRange)
-    .option('--lost <nodes>', 'members that never come back: n2,n3', (text) => text.split(','))
+    .option('--lost <node,...>', 'members that never come back: n2,n3', (text) =>
+      parseList('--lost', text),
+    )
     .option('--lost-at <time>', 'when they were lost, as 2026-11-20T10:03:00Z', parseLostAt)
     .option('--new-cluster-id <id>', 'id of the recovered cluster (default: the old one with -r1)')
     .option(...REJOIN_OPTION)
     .option(
       '--addr <host:port>',
       'address of the surviving node, if the log does not contain it',
-      parseAddress,
+      (text) => parseAddress('--addr', text),
     )
     .addOption(new Option('--dry-run', 'print the plan only (the default)').conflicts('execute'))
     .option('--execute', 'carry out the plan')
@@ -98,12 +101,6 @@ function parseRange(text: string): EntryRange {
   const [from, to] = [Number(first), Number(last)];
   if (first !== '' && from >= 1 && to >= from) return { from: LogIndex(from), to: LogIndex(to) };
   throw usageError(`--accept-loss '${text}' is not a range of entries`, 'for example 1200-1203');
-}
-
-function parseAddress(text: string): string {
-  const [address, ...others] = parseAddresses('--addr', text);
-  if (address !== undefined && others.length === 0) return address;
-  throw usageError(`--addr '${text}' is more than one address`, 'give the address of one node');
 }
 
 async function recover(

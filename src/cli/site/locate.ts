@@ -1,12 +1,14 @@
 /** `mq-raft site locate`: changes the recorded location of a member. */
+
 import type { Command } from 'commander';
 import { isLocated, type Location, locationOf } from '../../protocol/requests/sites.ts';
 import { runChange } from '../change/change.ts';
 import { addChangeOptions, type ChangeFlags } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
+import { nodeIdOf } from '../invocation/members.ts';
 import { siteNameOf } from '../invocation/site-name.ts';
 import type { Verb } from '../invocation/verb.ts';
-import { nodeArgument, nodeIdOf } from '../member/member.ts';
+import { nodeArgument } from '../member/member.ts';
 
 export const locateVerb: Verb = {
   name: 'locate',

@@ -1,5 +1,7 @@
 /** `mq-raft site set`: declares what a broker group must survive, where it commits and where it leads. */
+
 import { type Command, Option } from 'commander';
+import { isNone } from '../../base/quantities.ts';
 import {
   FAILURE_DOMAINS,
   type PolicyChange,
@@ -9,6 +11,7 @@ import {
 import { addChangeOptions, type ChangeFlags } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { type Invocation, parseCount } from '../invocation/invocation.ts';
+import { parseList } from '../invocation/lists.ts';
 import { siteNameOf } from '../invocation/site-name.ts';
 import type { Verb } from '../invocation/verb.ts';
 import { changeAllGroups } from './change-all-groups.ts';
@@ -39,7 +42,7 @@ Examples:
             'refuse changes that would leave it unable to survive this loss',
           ).choices([...FAILURE_DOMAINS, 'off']),
         )
-        .option('--leader-zones <list>', 'zones for the leader, best first, or off', parseZones)
+        .option('--leader-zones <zone,...>', 'zones for the leader, best first, or off', parseZones)
         .addOption(
           new Option(
             '--commit-in-two <sites>',
@@ -80,9 +83,11 @@ function set(invocation: Invocation, options: SetOptions): Promise<number> {
 
 function parseZones(text: string): readonly string[] {
   if (text === 'off') return [];
-  return text.split(',').map((name) => siteNameOf('--leader-zones', name));
+  const zones = parseList('--leader-zones', text);
+  if (zones.includes('off')) throw usageError('--leader-zones has both zones and off');
+  return zones.map((name) => siteNameOf('--leader-zones', name));
 }
 
 function parseLag(text: string): number {
-  return text === 'off' ? 0 : parseCount('--standby-lag-max', 1, Number.MAX_SAFE_INTEGER)(text);
+  return isNone(text) ? 0 : parseCount('--standby-lag-max', 1, Number.MAX_SAFE_INTEGER)(text);
 }

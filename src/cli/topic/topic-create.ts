@@ -1,30 +1,26 @@
 /** `mq-raft topic create`. */
 import type { Command } from 'commander';
 import { BrokerError, type TopicDescription } from '../../protocol/broker-api.ts';
+import {
+  CLUSTER_QUEUE_COUNT,
+  DEFAULT_QUEUE_COUNT,
+  newTopicQueues,
+  QUEUE_COUNT_MAX,
+  type Queues,
+  wantsFixedOrder,
+} from '../../protocol/new-topic.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { plural } from '../output/text.ts';
-import {
-  CLUSTER_QUEUE_COUNT,
-  DEFAULT_QUEUE_COUNT,
-  newTopicQueues,
-  type Queues,
-  wantsFixedOrder,
-} from './new-topic.ts';
-import {
-  addSettingOptions,
-  QUEUE_COUNT_MAX,
-  type SettingOptions,
-  typeOption,
-} from './topic-options.ts';
+import { addSettingOptions, type SettingOptions, typeOption } from './topic-options.ts';
 import { declaredText, topicJson, typesText } from './topic-output.ts';
 import { settingsOf, settingsText } from './topic-settings.ts';
 
 const CREATE_HELP = `
-Without --type a new topic accepts every message type. An existing topic
-keeps every setting that is not given.
+Without --type a new topic accepts every message type, as it always does from
+classic producers. An existing topic keeps every setting that is not given.
 
 Without --queues a new topic gets ${DEFAULT_QUEUE_COUNT} queues in each broker group, or fewer, so
 that there are about ${CLUSTER_QUEUE_COUNT} in all. With several broker groups, --type fifo makes

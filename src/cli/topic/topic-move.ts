@@ -1,5 +1,7 @@
 /** `mq-raft topic move`. */
+
 import type { Command } from 'commander';
+import { splitList } from '../../base/split-list.ts';
 import { addMoveOptions, type MoveFlags, NO_WISH, runMove } from '../change/move.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import type { Run } from '../invocation/invocation.ts';
@@ -29,11 +31,11 @@ export function addTopicMove(topic: Command, run: Run): void {
     .description('move a topic, or some of its queues, to other broker groups')
     .argument('<name>', 'name of the topic')
     .option(
-      '--to <broker-groups>',
+      '--to <broker-group,...>',
       'broker groups; several get the fixed queues in turn',
       parseGroups,
     )
-    .option('--queues <ids>', 'only these queues of a fixed topic: 0-7,12', parseQueueIds)
+    .option('--queues <id,...>', 'only these queues of a fixed topic: 0-7,12', parseQueueIds)
     .option('--fixed', 'make the topic fixed, even if it could stay spread');
   addMoveOptions(command)
     .addHelpText('after', HELP)
@@ -52,20 +54,20 @@ export function addTopicMove(topic: Command, run: Run): void {
 }
 
 function partsOf(text: string): readonly string[] {
-  return text
-    .normalize('NFKC')
-    .replace(/\s*[-\u2013]\s*/g, '-')
-    .split(/[\s,\u3001]+/)
-    .filter((part) => part !== '');
+  return splitList(
+    text
+      .normalize('NFKC')
+      .replace(/\s*[-\u2013]\s*/g, '-')
+      .replaceAll('\u3001', ','),
+  );
 }
 
-/** Repeated options accumulate. */
-function parseGroups(text: string, before: readonly string[] = []): readonly string[] {
-  return [...new Set([...before, ...partsOf(text)])];
+function parseGroups(text: string): readonly string[] {
+  return [...new Set(partsOf(text))];
 }
 
-/** Sorted. Repeated options accumulate. */
-function parseQueueIds(text: string, before: readonly number[] = []): readonly number[] {
+/** Sorted. */
+function parseQueueIds(text: string): readonly number[] {
   const odd = () =>
     usageError(
       `--queues '${text}' is not a list of queues from 0 to ${QUEUE_ID_MAX}`,
@@ -78,5 +80,5 @@ function parseQueueIds(text: string, before: readonly number[] = []): readonly n
     return Array.from({ length: last - first + 1 }, (_, at) => first + at);
   });
   if (ids.length === 0) throw odd();
-  return [...new Set([...before, ...ids])].sort((a, b) => a - b);
+  return [...new Set(ids)].sort((a, b) => a - b);
 }

@@ -1,12 +1,12 @@
 /** The options of `topic create` and `topic set`, and how their values are read. */
+
 import { type Command, Option } from 'commander';
 import { DAY_MS } from '../../base/durations.ts';
-import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
+import { ambiguityOf, parsePeriod } from '../../base/quantities.ts';
 import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
 import { type AllTopicSettings, WORDED_TOPIC_SETTINGS } from '../../protocol/topic-settings.ts';
 import { usageError } from '../invocation/cli-error.ts';
-
-export const QUEUE_COUNT_MAX = 1024;
+import { parseWords } from '../invocation/lists.ts';
 
 export const PERMISSION_CHOICES = 'read+write, read, write or none';
 /** RocketMQ's bits, by the names that people and other tools give them. */
@@ -31,25 +31,20 @@ const ANY_WORDS: readonly string[] = ['mixed', 'any', 'all'];
 
 export function typeOption(): Option {
   const description = `messages that it accepts: ${TYPE_WORDS.join(', ')}, or mixed for all`;
-  return new Option('--type <types>', description).argParser(parseTypes);
+  return new Option('--type <type,...>', description).argParser((text) => parseTypes(text));
 }
 
-/** Repeated options accumulate. */
-function parseTypes(text: string, before: readonly number[] = []): readonly number[] {
-  const words = text.toLowerCase().split(/[\s,+]+/);
-  const types = words
-    .filter((word) => word !== '')
-    .map((word) => {
-      if (ANY_WORDS.includes(word)) return ANY_TYPE;
-      const found = TYPE_WORDS.find((known) => known === word);
-      if (found !== undefined) return MESSAGE_TYPES[found];
-      throw usageError(
-        `--type '${word}' is not a message type`,
-        `${TYPE_WORDS.join(', ')}, or mixed`,
-      );
-    });
-  if (types.length > 0) return [...before, ...types];
-  throw usageError('--type is empty', `${TYPE_WORDS.join(', ')}, or mixed`);
+export function parseTypes(text: string, option = '--type'): readonly number[] {
+  const words = parseWords(
+    option,
+    text.replaceAll('+', ','),
+    [...TYPE_WORDS, ...ANY_WORDS],
+    'a message type',
+  );
+  return words.map((word) => {
+    const type = TYPE_WORDS.find((known) => known === word);
+    return type === undefined ? ANY_TYPE : MESSAGE_TYPES[type];
+  });
 }
 
 /** A hundred years. */
@@ -57,13 +52,11 @@ const RETENTION_MS_MAX = 36_525 * DAY_MS;
 
 export function parseKeptMs(option: string): (text: string) => number {
   return (text) => {
-    // A number without a unit is ambiguous, except for 0.
-    const ms = parseDuration(text, Number.NaN);
-    if (text.trim() === '0') return 0;
+    const ms = parsePeriod(text);
     if (ms !== null && ms <= RETENTION_MS_MAX) return ms;
     throw usageError(
       `${option} '${text}' is not a valid duration`,
-      ambiguityOf(text, 'duration') ?? 'for example 12h or 30d, or 0',
+      ambiguityOf(text, 'duration') ?? 'for example 12h or 30d, or none',
     );
   };
 }

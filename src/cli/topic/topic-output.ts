@@ -114,10 +114,9 @@ function waitingText({ delayedCount = 0, nextDeliveryAtMs }: TopicDescription): 
 }
 
 /** `every type`, or `fifo, delay`. */
-export function typesText({ isClassicExempt, messageTypes }: TopicDescription): string {
+export function typesText({ messageTypes }: TopicDescription): string {
   const isEvery = EVERY_TYPE.every((type) => messageTypes.includes(type));
-  const exemption = isClassicExempt === true ? ' (every type from classic producers)' : '';
-  return isEvery ? 'every type' : messageTypes.map(messageTypeName).join(', ') + exemption;
+  return isEvery ? 'every type' : messageTypes.map(messageTypeName).join(', ');
 }
 
 const TIME_UNITS_MS = { day: 24 * HOUR_MS, hour: HOUR_MS, minute: 60_000, second: 1_000 };

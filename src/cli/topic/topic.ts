@@ -3,6 +3,7 @@
 import { type Command, Option } from 'commander';
 import { prepareDeletion } from '../../client/removal-calls.ts';
 import { topicPages } from '../../client/topic-pages.ts';
+import { QUEUE_COUNT_MAX } from '../../protocol/new-topic.ts';
 import { expiryOf } from '../../protocol/requests/discards.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
@@ -20,7 +21,6 @@ import {
   PERMISSION_CHOICES,
   parseKeptMs,
   parsePermission,
-  QUEUE_COUNT_MAX,
   typeOption,
 } from './topic-options.ts';
 import {

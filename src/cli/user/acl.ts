@@ -1,6 +1,7 @@
 /** `mq-raft acl allow|deny|delete|list|explain|report`: what users may do. */
 
 import type { Command } from 'commander';
+import { splitList } from '../../base/split-list.ts';
 import { accessReports } from '../../client/access-reports.ts';
 import { nodeLabel } from '../../client/every-node.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
@@ -8,6 +9,7 @@ import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
+import { parseWords } from '../invocation/lists.ts';
 import { noteAbsence } from '../invocation/silent-groups.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
 import { jsonLine } from '../output/json.ts';
@@ -61,8 +63,12 @@ function ruleVerb(name: string, isDenied: boolean, examples: string): Verb {
     help: `${PATTERNS}\n\n${examples}`,
     build: (command, run) =>
       void onResource(command)
-        .requiredOption('--action <actions>', 'pub,sub or others, or all', parseActions)
-        .option('--from <networks>', 'only from these addresses: 10.0.0.7,10.1.0.0/16', parseFrom)
+        .requiredOption('--action <action,...>', 'pub,sub or others, or all', parseActions)
+        .option(
+          '--from <network,...>',
+          'only from these addresses: 10.0.0.7,10.1.0.0/16',
+          parseFrom,
+        )
         .option(...DRY_RUN_OPTION)
         .action((options: RuleOptions, self: Command) =>
           run(self, (invocation) => putRule(invocation, options, isDenied), 'write'),
@@ -77,7 +83,7 @@ const remove: Verb = {
   help: 'Examples:\n  mq-raft acl delete --user billing --topic orders',
   build: (command, run) =>
     void onResource(command)
-      .option('--action <actions>', 'only these actions (default: all)', parseActions)
+      .option('--action <action,...>', 'only these actions (default: all)', parseActions)
       .option(...DRY_RUN_OPTION)
       .action((options: RuleOptions, self: Command) =>
         run(self, (invocation) => takeRule(invocation, options), 'write'),
@@ -109,7 +115,7 @@ Examples:
   mq-raft acl explain --user web --topic web-1 --action pub --from 10.0.0.7`,
   build: (command, run) =>
     void onResource(command)
-      .option('--action <actions>', 'only these actions (default: all)', parseActions)
+      .option('--action <action,...>', 'only these actions (default: all)', parseActions)
       .option('--from <address>', 'client address to evaluate', parseFrom)
       .action((options: RuleOptions, self: Command) =>
         run(self, (invocation) => explainRule(invocation, options)),
@@ -143,14 +149,7 @@ function onResource(command: Command): Command {
 }
 
 function parseActions(text: string): readonly Action[] {
-  const words = text
-    .toLowerCase()
-    .split(',')
-    .map((word) => word.trim());
-  const odd = words.find((word) => ![...ACTIONS, 'all'].includes(word));
-  if (odd !== undefined) {
-    throw usageError(`'${odd}' is not an action`, `there are ${ACTIONS.join(', ')} and all`);
-  }
+  const words = parseWords('--action', text, [...ACTIONS, 'all'], 'an action');
   return ACTIONS.filter((action) => words.includes(action) || words.includes('all'));
 }
 
@@ -172,7 +171,7 @@ function resourceOf({ topic, group, cluster }: ResourceOptions): Resource {
 
 /** Refuses an empty value, which an unset shell variable leaves: the rule would then hold from anywhere. */
 function parseFrom(text: string): string {
-  if (/[^\s,]/.test(text)) return text;
+  if (splitList(text).length > 0) return text;
   throw usageError('--from names no address', 'write one such as 10.0.0.7, or leave --from out');
 }
 
@@ -181,12 +180,11 @@ async function putRule(
   { user, action = [], from = '', ...options }: RuleOptions,
   isDenied: boolean,
 ): Promise<CliExit> {
-  const sources = from.split(',').map((each) => each.trim());
   const rule = {
     ...resourceOf({ user, ...options }),
     actions: action,
     isDenied,
-    sources: sources.filter((each) => each !== ''),
+    sources: splitList(from),
   };
   const { client, signal } = invocation;
   const request = { user, rules: [rule], isReplaced: false };

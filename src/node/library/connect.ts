@@ -1,7 +1,9 @@
 /** Checks the options of the library's client, and gives it the real clock and network. */
+
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { oddCharacterIn } from '../../base/odd-characters.ts';
+import { splitList } from '../../base/split-list.ts';
 import type { Members } from '../../base/unknown-members.ts';
 import { onceEach } from '../../base/warn-once.ts';
 import { checkAtLeast, checkMembers } from '../../client/messaging/arguments.ts';
@@ -33,7 +35,7 @@ export function connect(endpoints: string, options: ConnectOptions = {}): Messag
   const timeoutMs = Number(options.timeoutMs ?? TIMEOUT_MS);
   checkAtLeast('timeoutMs', options.timeoutMs ?? TIMEOUT_MS, 1);
   const clock = new NodeClock();
-  const seeds = endpoints.split(/[;,\s]+/).filter((address) => address !== '');
+  const seeds = splitList(endpoints);
   const isRight = seeds.length > 0 && seeds.every((address) => /:\d+$/.test(address));
   if (!isRight) throw new RangeError(`connect: '${endpoints}' is not of the form host:port`);
   const odd = oddCharacterIn(seeds.join());

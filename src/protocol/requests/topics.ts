@@ -75,7 +75,7 @@ export const topic = {
   keepsOwed: field(199, optional(flag)),
   /** This broker group stores the topic's ordered messages. Absent if not. */
   hasOrder: field(115, optional(flag)),
-  /** Classic producers may send every type, whatever `messageTypes` says. */
+  /** Only 0.6.0 sets it: without it, the types bind classic producers there. */
   isClassicExempt: field(40, optional(flag)),
   /** `queueCount` is that of the whole cluster, and a broker group lists only the queues of which it has a span. */
   isFixed: field(41, optional(flag)),
@@ -198,7 +198,7 @@ export const topicChange = defineRequest('topicChange', 42, {
     maxRetentionMs: field(8, optional(u64)),
     /** Validates the change to an existing topic, and answers with the topic as it would be. */
     isDryRun: field(9, optional(flag)),
-    /** The types, if they change, do not bind classic producers. */
+    /** For a leader of 0.6.0, whose types would otherwise bind classic producers. */
     isClassicExempt: field(15, optional(flag), { since: 3 }),
     /** A new topic has `queueCount` queues in the whole cluster. An existing one must be fixed already. */
     isFixed: field(17, optional(flag), { since: 3 }),

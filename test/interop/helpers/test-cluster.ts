@@ -337,10 +337,14 @@ export class TestCluster {
     env: Readonly<Record<string, string>> = {},
   ): Promise<void> {
     const launcher = join(this.#binFolderOf(name), script);
-    const child = spawn(process.execPath, [...nodeFlagsOf(launcher), launcher, ...args], {
-      stdio: ['pipe', 'pipe', 'pipe'],
-      env: { ...process.env, ...env },
-    });
+    const child = spawn(
+      process.execPath,
+      [...nodeFlagsOf(launcher), launcher, ...lastOfEach(args)],
+      {
+        stdio: ['pipe', 'pipe', 'pipe'],
+        env: { ...process.env, ...env },
+      },
+    );
     const log = createWriteStream(join(this.#directory, `${name}.log`), { flags: 'a' });
     child.stderr.pipe(log);
     this.#processes.set(name, child);
@@ -428,4 +432,18 @@ async function exitInTime(name: string, child: ChildProcess): Promise<void> {
   } finally {
     clearTimeout(timer);
   }
+}
+
+/** A test's own flags replace the cluster's. A server would refuse the two values, or add them. */
+function lastOfEach(args: readonly string[]): readonly string[] {
+  const flags = new Map<string, string[]>();
+  let words: string[] = [];
+  for (const word of args) {
+    if (word.startsWith('--')) {
+      words = [];
+      flags.set(word, words);
+    }
+    words.push(word);
+  }
+  return [...flags.values()].flat();
 }

@@ -142,10 +142,9 @@ function startTwin(
   if (!existsSync(directory)) mkdirSync(directory, { recursive: true });
   const host = cluster.nameServers[0]!.split(':')[0]; // where the clients are
   const { grpc, raft, http } = TWIN_PORTS;
-  const args = [
-    ...node.argumentsFor({ directory, clusterId }),
-    ...['--grpc', `${host}:${grpc}`, '--raft', `${host}:${raft}`, '--http', `${host}:${http}`],
-  ];
+  const args = node.argumentsFor({ directory, clusterId });
+  for (const [name, port] of Object.entries({ grpc, raft, http }))
+    args[args.indexOf(`--${name}`) + 1] = `${host}:${port}`;
   const child = spawn(process.execPath, [BROKER, ...args], { stdio: ['pipe', 'ignore', 'pipe'] });
   child.stdin.on('error', () => {}); // Its end says more than a pipe that breaks.
   // Of each twin a log of its own: what an earlier one was told says nothing of this one.

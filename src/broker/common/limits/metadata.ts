@@ -1,4 +1,5 @@
 /** Limits of names, topics, consumer groups and users. */
+import { QUEUE_COUNT_MAX } from '../../../protocol/new-topic.ts';
 
 export const NAME_LIMITS = {
   topicLengthMax: 127,
@@ -8,7 +9,7 @@ export const NAME_LIMITS = {
 } as const;
 
 export const METADATA_LIMITS = {
-  queueCountMax: 1024,
+  queueCountMax: QUEUE_COUNT_MAX,
   /** Priorities per topic. Each priority has its own queue, and each poll looks at all queues. */
   prioritiesMax: 64,
   maxAttemptsMax: 1000,

@@ -1,7 +1,7 @@
 /** The keys of a cluster file, and the form of each value by itself. */
 import * as z from 'zod';
 import { PORT_MAX } from '../../../base/port.ts';
-import { parseDuration, parseNumber } from '../../../base/quantities.ts';
+import { isNone, parseNumber, parsePeriod, parseSwitch } from '../../../base/quantities.ts';
 import { settingValueOf } from '../../../config/cluster-settings.ts';
 import { entriesOf, fieldsOf, listOf, optional, scalar } from '../../../config/yaml-schema.ts';
 import {
@@ -36,8 +36,8 @@ export function splitAddress(text: string): readonly [string, string] | undefine
 }
 
 export function numberUpTo(max: number, text: unknown): number | undefined {
-  const isNumber = typeof text === 'string' && /^\s*[1-9]\d*\s*$/.test(text);
-  return isNumber && Number(text) <= max ? Number(text) : undefined;
+  const count = (typeof text === 'string' ? parseNumber(text) : null) ?? 0;
+  return count >= 1 && count <= max ? count : undefined;
 }
 
 const matching = (wanted: string, pattern: RegExp) =>
@@ -53,7 +53,7 @@ const sites = fieldsOf({
   'commit-in-two': oneOf([...SITE_KINDS, 'off']),
   'standby-lag-max': optional(
     scalar('a number of messages, or off', (text) =>
-      text === 'off' ? 0 : parseNumber(text) || undefined,
+      isNone(text) ? 0 : parseNumber(text) || undefined,
     ),
   ),
 });
@@ -83,15 +83,11 @@ const topic = fieldsOf(
       scalar(
         `a duration from ${durationValue(minMs)} to ${durationValue(maxMs)}, or off`,
         (text) => {
-          if (['0', 'off', 'none'].includes(text.toLowerCase())) return 0;
-          const ms = parseDuration(text, Number.NaN);
-          return ms !== null && ms >= minMs && ms <= maxMs ? ms : undefined;
+          const ms = parsePeriod(text);
+          return ms === 0 || (ms !== null && ms >= minMs && ms <= maxMs) ? ms : undefined;
         },
       ).optional(),
-    switch: () =>
-      scalar('true or false', (text) =>
-        [true, false].find((each) => String(each) === text.toLowerCase()),
-      ).optional(),
+    switch: () => scalar('true or false', (text) => parseSwitch(text) ?? undefined).optional(),
   }),
   { example: 'once: 7d', kind: 'a topic setting of this file' },
 );

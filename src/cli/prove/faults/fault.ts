@@ -1,5 +1,7 @@
 /** The faults of `prove`, their names, and what can cause them. */
+
 import { usageError } from '../../invocation/cli-error.ts';
+import { parseList } from '../../invocation/lists.ts';
 
 export const BREAKS = ['kill', 'pause', 'cut-off', 'power-cut'] as const;
 export type Break = (typeof BREAKS)[number];
@@ -72,8 +74,8 @@ const FAULTS: readonly Fault[] = [
 ];
 
 export function parseFaults(text: string): readonly Fault[] {
-  return text.split(',').map((name) => {
-    const fault = FAULTS.find((each) => faultName(each) === name.trim());
+  return parseList('--faults', text).map((name) => {
+    const fault = FAULTS.find((each) => faultName(each) === name);
     if (fault !== undefined) return fault;
     throw usageError(
       `--faults: '${name}' is not a fault`,

@@ -1,6 +1,8 @@
 /** `mq-raft site fail-over`: after the loss of a site, its broker groups continue with the members of one region. */
+
 import type { Command } from 'commander';
 import { mapBounded } from '../../../base/map-bounded.ts';
+import { splitList } from '../../../base/split-list.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import { BrokerError } from '../../../protocol/broker-api.ts';
 import { SITE_NAME, SITE_NAME_RULE } from '../../../raft/sites.ts';
@@ -47,7 +49,7 @@ Examples:
   build: (command, run) =>
     void command
       .requiredOption('--to <region>', 'the region that has survived')
-      .option('--without <ids>', 'continue without these members of the region')
+      .option('--without <id,...>', 'continue without these members of the region')
       .addOption(brokerGroupOption())
       .option(...DRY_RUN_OPTION)
       .option('--confirm <word>', `'${CONFIRMATION}', instead of typing it`)
@@ -100,7 +102,7 @@ async function planNow(invocation: Invocation, options: Options): Promise<Cluste
   const { brokerGroup: named } = invocation.brokerGroup;
   const groups = all
     .filter(({ name }) => (named ?? name) === name)
-    .map((each) => planOf(each, region, without.split(',')));
+    .map((each) => planOf(each, region, splitList(without)));
   if (groups.length === 0) {
     const what = named === undefined ? 'No node answers' : `No node knows broker group ${named}`;
     const exit = named === undefined ? CLI_EXIT.unavailable : CLI_EXIT.notFound;

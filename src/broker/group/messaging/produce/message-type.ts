@@ -25,15 +25,10 @@ export function chosenTypes(types: readonly number[]): readonly number[] {
   return types.includes(ANY_TYPE) ? [] : [...new Set(types)].sort((a, b) => a - b);
 }
 
+/** Only a leader of 0.6.0 binds classic producers to the types of a topic without this mark. */
 export function isClassicExempt(state: DerivedState, topic: string): boolean {
   const key = { topicNumber: state.topicNumber(topic), messageType: CLASSIC_EXEMPTION };
   return state.rows(topicTypes).get(key) !== null;
-}
-
-/** @throws BrokerError typeNotAccepted */
-export function checkClassicType(state: DerivedState, config: TopicConfig, type: number): void {
-  if (acceptedTypes(config).includes(type) || isClassicExempt(state, config.topic)) return;
-  checkType(config, type);
 }
 
 /** @throws BrokerError typeNotAccepted */

@@ -38,7 +38,7 @@ import { type DelayedSends, delayedOf } from './delayed-sends.ts';
 import { EarlierStores } from './earlier-stores.ts';
 import { KeyedAttempts } from './keyed-attempt.ts';
 import { KeyedSends, type KeyedSendsOptions } from './keyed-sends.ts';
-import { checkClassicType, checkType } from './message-type.ts';
+import { checkType } from './message-type.ts';
 import { type Attempt, messageGroupOf, type PendingSend, pendingSendOf } from './pending-send.ts';
 import { allEnded, ProposedSends, type ProposedSendsOptions, refuse } from './proposed-sends.ts';
 import { RecentSends, worthLookingFor } from './recent-sends.ts';
@@ -335,10 +335,8 @@ export class SendMessage {
   /** @throws BrokerError */
   #checkTopic(config: TopicConfig, attempts: readonly Attempt[]): void {
     checkWritable(config);
-    for (const { isClassic, type } of attempts) {
-      if (isClassic) checkClassicType(this.#options.state, config, type);
-      else checkType(config, type);
-    }
+    // As in RocketMQ, types do not bind classic producers: their protocol cannot mark a send as ordered.
+    for (const { isClassic, type } of attempts) if (!isClassic) checkType(config, type);
   }
 
   /** Without this mark, a node of 0.6.0 takes a classic send in doubt for a retry, and drops it. */

@@ -122,9 +122,6 @@ export function namedBy(request: BrokerRequest, { topic }: Forms): Override {
   if (request.kind !== 'topicChange' || request.messageTypes.length === 0) return plain;
   const messageTypes = chosenTypes(request.messageTypes);
   const isSame = messageTypes.join() === topic?.messageTypes.join();
-  const isClassicExempt =
-    request.isClassicExempt === true &&
-    messageTypes.length > 0 &&
-    (!isSame || topic?.isClassicExempt === true);
+  const isClassicExempt = messageTypes.length > 0 && (!isSame || topic?.isClassicExempt === true);
   return { ...plain, messageTypes, isClassicExempt };
 }

@@ -38,7 +38,7 @@ import {
   topicSettingCommands,
   topicSettingsOf,
 } from '../../core/metadata/topic-settings.ts';
-import { chosenTypes, isClassicExempt } from '../../messaging/produce/message-type.ts';
+import { chosenTypes } from '../../messaging/produce/message-type.ts';
 import { checkFixedCreation, fixedPlacement, withReservedName } from '../moves/create-fixed.ts';
 import { periodCommands, untilOwnerKnows } from './period-change.ts';
 
@@ -120,11 +120,7 @@ export class Topics {
     checkTopicName(change.topic);
     // This runs before the check that the topic exists, so that the settings of a new topic are validated too.
     const commands = this.#commandsFor(change, this.#context.state.topic(change.topic));
-    const {
-      isClassicExempt: isExemptNow = false,
-      keepsOwed: _,
-      ...now
-    } = this.describe(change.topic);
+    const { keepsOwed: _, ...now } = this.describe(change.topic);
     for (const { name } of ALL_TOPIC_SETTINGS) Reflect.deleteProperty(now, name);
     const chosen =
       change.messageTypes.length === 0 ? now.messageTypes : chosenTypes(change.messageTypes);
@@ -134,7 +130,6 @@ export class Topics {
       minRetentionMs: 0,
       queueCount: commands.find((each) => each.kind === 'topicPut')?.queueCount ?? now.queueCount,
       messageTypes: acceptedTypes({ messageTypes: chosen }),
-      ...(isExemptNow && change.messageTypes.length === 0 && { isClassicExempt: true }),
       ...(commands.some(({ kind }) => kind === 'placementPut') && { isFixed: true }),
       ...topicSettingsOf(this.#context.state, change.topic, change),
       ...(keepsOwed(this.#context.state, change.topic, change) && { keepsOwed: true }),
@@ -186,12 +181,9 @@ export class Topics {
     if (messageTypes.length === 0) return commands;
     const chosen = chosenTypes(messageTypes);
     const isSame = chosen.join() === (before?.messageTypes ?? []).join();
-    const types: Command = { kind: 'topicTypesPut', topic, messageTypes: chosen };
-    if (change.isClassicExempt === true && chosen.length > 0) {
-      // A tool that sends back unchanged types must not loosen the operator's choice.
-      if (!isSame) commands.push({ ...types, isClassicExempt: true });
-    } else if (!isSame || isClassicExempt(this.#context.state, topic)) commands.push(types);
-    return commands;
+    if (isSame) return commands;
+    const exempt = chosen.length > 0 && { isClassicExempt: true };
+    return [...commands, { kind: 'topicTypesPut', topic, messageTypes: chosen, ...exempt }];
   }
 
   #checkQueueCount(topic: string, queueCount: number): void {
@@ -341,8 +333,7 @@ export function describeTopic(source: Source, config: TopicConfig): TopicDescrip
     ...(keepsOwed(state, config.topic) && { keepsOwed: true }),
     ...(hasOrder && { hasOrder }),
   };
-  const isExempt = config.messageTypes.length > 0 && isClassicExempt(state, config.topic);
-  const types = { messageTypes: acceptedTypes(config), ...(isExempt && { isClassicExempt: true }) };
+  const types = { messageTypes: acceptedTypes(config) };
   return { ...config, ...types, queues, ...more, ...topicRoleOf(state, groupId, config.topic) };
 }
 

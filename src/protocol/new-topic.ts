@@ -1,5 +1,7 @@
-/** The queues of a new topic for which `topic create` has no `--queues`. */
-import { MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
+/** The queues of a topic that an operator creates without a count: by a command, a file or the page. */
+import { MESSAGE_TYPES } from './message/message-types.ts';
+
+export const QUEUE_COUNT_MAX = 1024;
 
 /** RocketMQ's default queue count for a topic that is created by hand. */
 export const DEFAULT_QUEUE_COUNT = 8;
@@ -22,7 +24,7 @@ export interface Queues {
 
 export interface TopicWish {
   readonly type?: readonly number[];
-  readonly fixed?: true;
+  readonly fixed?: boolean | undefined;
   /** The period in ms; 0 for none. */
   readonly once?: number | undefined;
 }
@@ -30,7 +32,8 @@ export interface TopicWish {
 export function newTopicQueues(wish: TopicWish, groupCount: number): Queues {
   const queues = Math.min(DEFAULT_QUEUE_COUNT, Math.ceil(CLUSTER_QUEUE_COUNT / groupCount));
   if (wantsFixedOrder(wish, groupCount)) return { queues: queues * groupCount, fixed: true };
-  return { queues: wish.fixed || wish.once ? DEFAULT_QUEUE_COUNT : queues };
+  if (wish.fixed) return { queues: DEFAULT_QUEUE_COUNT, fixed: true };
+  return { queues: wish.once ? DEFAULT_QUEUE_COUNT : queues };
 }
 
 /** A spread topic stores all ordered messages in one broker group. So does a topic with a period, whatever its queues. */
