@@ -141,7 +141,8 @@ export interface TopicEdit extends TopicSettings {
 
 export interface NewTopic extends TopicSettings {
   readonly topic: string;
-  readonly queueCount: number;
+  /** Absent: as many as `topic create` chooses. */
+  readonly queueCount?: number;
   /** Empty: every type. */
   readonly messageTypes: readonly number[];
   readonly isFixed: boolean;

@@ -149,6 +149,12 @@ test('lag from a slow scan has its age, and is a gap once it is a minute old', a
   equal((await ask('groups', {})).lagAgeMs, 95_001);
 });
 
+test('a topic without a count gets the queues that the command would give it', async (t) => {
+  const { broker, change } = await openPage(t);
+  await change('topicCreate', { topic: 'orders', messageTypes: [2], isFixed: false });
+  equal(broker.replica.state.topic('orders')?.queueCount, 8);
+});
+
 test('a topic is created once, and a repeated test message is stored once', async (t) => {
   const { ask, change, raw } = await openPage(t);
   await change('topicCreate', NEW_TOPIC);

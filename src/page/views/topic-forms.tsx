@@ -21,7 +21,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
   const act = useAct();
   const isSeveral = (useAnswer('overview', {}, PERIOD_MS).answer?.groups.length ?? 0) > 1;
   const [name, setName] = useState('');
-  const [queues, setQueues] = useState('8');
+  const [queues, setQueues] = useState('');
   const [type, setType] = useState('');
   const [isFixed, setFixed] = useState(false);
   const { edited, fields } = useTopicSettings({});
@@ -34,7 +34,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
     );
     const order = {
       topic,
-      queueCount: quantityOf('count', queues),
+      ...(queues.trim() !== '' && { queueCount: quantityOf('count', queues) }),
       messageTypes,
       isFixed,
       ...edited,
@@ -53,7 +53,7 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
         <TextField label={topics.name} value={name} onChange={setName} isRequired isWide />
         <QuantityField
           kind="count"
-          isRequired
+          example={topics.usualQueues}
           label={topics.queueCount(maySpread && !isFixed)}
           value={queues}
           onChange={setQueues}

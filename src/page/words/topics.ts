@@ -54,6 +54,7 @@ export const topicsEn = {
     name: 'Name',
     queueCount: (isSeveral: boolean): string =>
       isSeveral ? 'Queues in each broker group' : 'Queues',
+    usualQueues: 'automatic',
     isFixed: 'Fixed: the queue count is cluster-wide, and queues keep their order when moved',
     send: 'Send a test message',
     sendRun: 'Send',
@@ -132,6 +133,7 @@ export const topicsZh: typeof topicsEn = {
     createRun: '创建',
     name: '名称',
     queueCount: (isSeveral) => (isSeveral ? '每个 Broker 组的队列数' : '队列数'),
+    usualQueues: '自动',
     isFixed: '固定队列：整个集群共有这么多队列，迁移时保持顺序',
     send: '发送测试消息',
     sendRun: '发送',

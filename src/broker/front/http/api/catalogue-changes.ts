@@ -11,6 +11,7 @@ import { existedIn, withIds } from '../../../../client/with-ids.ts';
 import type { Confirmed } from '../../../../page/api-cluster.ts';
 import { type SilentGroup, silentGroup } from '../../../../protocol/failure-reason.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { newTopicQueues } from '../../../../protocol/new-topic.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES } from '../../../../protocol/quota.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../../../protocol/security/access.ts';
 import { TOKEN_VALIDITY_MS_MAX } from '../../../../protocol/security/access-token.ts';
@@ -35,7 +36,7 @@ const topicSettings = mapTopicSettings('name', {
 const FORMS = {
   topicCreate: z.object({
     topic: z.string(),
-    queueCount: z.uint32(),
+    queueCount: z.uint32().optional(),
     messageTypes: z.array(z.uint32()),
     isFixed: z.boolean(),
     ...topicSettings,
@@ -120,15 +121,16 @@ export function catalogueChanges({
   return {
     topicCreate: change<'topicCreate', Forms['topicCreate']>(
       FORMS.topicCreate,
-      async ({ isFixed, ...order }) => {
+      async ({ isFixed, queueCount, ...order }) => {
         // The same request would change a topic that exists.
         await refuseKnown(inAll({ kind: 'topicDescribe', topic: order.topic }), order.topic);
-        return done({
-          kind: 'topicChange',
-          mayCreate: true,
-          ...order,
-          ...(isFixed && { isFixed }),
-        });
+        const wish = { type: order.messageTypes, fixed: isFixed, once: order.onceMs };
+        const { queues, fixed } =
+          queueCount === undefined
+            ? newTopicQueues(wish, cluster.groups.length)
+            : { queues: queueCount, fixed: isFixed };
+        const shape = { queueCount: queues, ...(fixed && { isFixed: true }) };
+        return done({ kind: 'topicChange', mayCreate: true, ...order, ...shape });
       },
     ),
     topicKeep: change<'topicKeep', Forms['topicKeep']>(FORMS.topicKeep, (order) =>
