@@ -325,6 +325,32 @@ test('groups that have served keep what differs until it is settled', async (t) 
   ok(a.replica.state.access.user('only-b') !== null);
 });
 
+test('settling leaves each broker group an enabled super user', async (t) => {
+  const groups = new Groups();
+  const servedAlone = async (name: string, ...changes: readonly BrokerRequest[]) => {
+    const alone = await new Groups().add(t, name);
+    for (const change of changes) await alone.call(change);
+    return groups.add(t, name, { ...JOINING, log: alone.replica.applied });
+  };
+  const boss = (user: string) => ({ ...SHOP, user, isSuper: true });
+  const a = await servedAlone('broker-a', CREATE, boss('ann'), { ...SHOP, user: 'bob' });
+  const b = await servedAlone('broker-b', CREATE, boss('bob'));
+  await groups.clock.advanceSettling(SETTLE_MS);
+  const take = (key: string) =>
+    b.call({ kind: 'catalogueTake', key, from: 'broker-b', mayReplace: true });
+  const settle = (key: string) => b.call({ kind: 'catalogueSettle', key });
+  await rejects(take('user ann'), /last enabled super user/);
+  await settle('user bob');
+  match((await differencesOf(b))['user bob'] ?? '', /last enabled super user/);
+  deepEqual(
+    [a.replica.state.access.user('ann')?.isSuper, b.replica.state.access.user('bob')?.isSuper],
+    [true, true],
+  );
+  await settle('user ann');
+  await settle('user bob');
+  deepEqual(await differencesOf(b), {});
+});
+
 test('an automatic topic stays in its group until it is changed', async (t) => {
   const { a, b, c, settle } = await aCluster(t);
   await b.send({});

@@ -34,6 +34,7 @@ import { openSecret, sealSecret } from '../../../common/secret-seal.ts';
 import { validOldSecrets } from '../../../common/views.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
+import { keepingSuperUser } from '../../core/metadata/super-users.ts';
 
 export class Users {
   readonly #context: GroupContext;
@@ -70,7 +71,7 @@ export class Users {
         const facts = { kind: 'userPut', user, isSuper, isEnabled, atMs } as const;
         return [...(isSame ? [] : [facts]), ...this.#secretCommands(change, before, atMs)];
       });
-    return isDemotion ? this.#keepingSuperUser(user, make) : make();
+    return isDemotion ? keepingSuperUser(this.#context, user, make) : make();
   }
 
   token(name: string, validForMs: number) {
@@ -94,7 +95,7 @@ export class Users {
   }
 
   delete(user: string): Promise<boolean> {
-    return this.#keepingSuperUser(user, async () => {
+    return keepingSuperUser(this.#context, user, async () => {
       if (this.#context.state.access.user(user) === null) return false;
       await this.#propose([{ kind: 'userDelete', user }]);
       return true;
@@ -148,19 +149,6 @@ export class Users {
     const verdict = authorize(user, need, from);
     const rule = verdict.why === 'rule' ? describeRule(verdict.rule) : null;
     return { isAllowed: verdict.isAllowed, why: verdict.why, rule };
-  }
-
-  /** Refuses to take away the last enabled super user. One lock orders all such changes, so two cannot take away each other. */
-  #keepingSuperUser<T>(user: string, takeAway: () => Promise<T>): Promise<T> {
-    const { locks, state } = this.#context;
-    const isAdministrator = (each: User | null) => each?.isSuper === true && each.isEnabled;
-    if (!isAdministrator(state.access.user(user))) return takeAway();
-    return locks.withLock('users: super', async () => {
-      const [first, second] = state.access.users().filter(isAdministrator);
-      if (first?.user === user && second === undefined)
-        throw brokerError('lastSuperUser', { user });
-      return takeAway();
-    });
   }
 
   /** Serialises the changes of one user, so that they do not overwrite each other. */

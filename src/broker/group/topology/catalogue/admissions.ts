@@ -24,6 +24,7 @@ import { BrokerError } from '../../../common/broker-api.ts';
 import { isReservedKind, quoted } from '../../../common/names.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
 import { topicNotFound } from '../../core/metadata/metadata.ts';
+import { isAdministrator, keepingSuperUser } from '../../core/metadata/super-users.ts';
 import type { Surroundings } from './head.ts';
 import { exists, itemOf, openPlacement, removalCommands, settingCommands } from './items.ts';
 import { CATALOGUE } from './limits.ts';
@@ -161,16 +162,20 @@ export class Admissions {
     if (kind === 'topic') await this.enterTopic(name, scoped);
     if (kind === 'topic' && !mayReplace) return;
     const item = await this.#itemIn(from, key);
-    await locks.withLock(kind === 'user' ? `user: ${name}` : name, async () => {
-      if (this.#has(key) && !mayReplace) return;
-      if (!exists(item)) return this.#propose(mayReplace ? removalCommands(key) : []);
-      const { placement } = item;
-      const isFixed = placement !== undefined && placement.fixedCount > 0;
-      if (isFixed || (placementOf(state.tables, name)?.fixedCount ?? 0) > 0) this.#checkFixed(item);
-      const placing = isFixed ? [{ kind: 'placementPut', ...placement, here } as const] : [];
-      const ending = mayReplace ? overrideCommands(state, key) : [];
-      await this.#propose([...settingCommands(state, item), ...ending, ...placing]);
-    });
+    const take = () =>
+      locks.withLock(kind === 'user' ? `user: ${name}` : name, async () => {
+        if (this.#has(key) && !mayReplace) return;
+        if (!exists(item)) return this.#propose(mayReplace ? removalCommands(key) : []);
+        const { placement } = item;
+        const isFixed = placement !== undefined && placement.fixedCount > 0;
+        if (isFixed || (placementOf(state.tables, name)?.fixedCount ?? 0) > 0)
+          this.#checkFixed(item);
+        const placing = isFixed ? [{ kind: 'placementPut', ...placement, here } as const] : [];
+        const ending = mayReplace ? overrideCommands(state, key) : [];
+        await this.#propose([...settingCommands(state, item), ...ending, ...placing]);
+      });
+    const isDemotion = kind === 'user' && mayReplace && !isAdministrator(item.user);
+    await (isDemotion ? keepingSuperUser(this.#context, name, take) : take());
   }
 
   /** A restored catalogue may take a later placement of the same topic, but never an earlier one or that of another. */

@@ -30,6 +30,7 @@ import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { DEFAULT_MAX_ATTEMPTS } from '../../../common/limits/metadata.ts';
 import { liteHomeOf } from '../../../common/names.ts';
 import { PERMISSION } from '../../core/metadata/metadata.ts';
+import { isAdministrator, isLastAdministrator } from '../../core/metadata/super-users.ts';
 import { differenceOf } from './differences.ts';
 import { exists, itemOf, removalCommands, settingCommands } from './items.ts';
 import {
@@ -134,10 +135,15 @@ function baselessStep(
   return isReplaced ? step(STANDING.same, removalCommands(item.key)) : step('');
 }
 
+const LAST_SUPER_USER = 'it is the last enabled super user here; settle another one first';
+
 function plainStep(copier: Copier, item: CatalogueItem, occasion: Occasion): Step {
   const { state, sealKeys } = copier;
   const own = itemOf(state, item.key);
   const row = state.rows(catalogueItems).get(item);
+  const isDemotion = occasion === 'settle' && own.user !== undefined && !isAdministrator(item.user);
+  if (isDemotion && isLastAdministrator(state, splitKey(item.key).name))
+    return step(item.id === 0 ? STANDING.own : STANDING.kept, [], LAST_SUPER_USER);
   if (item.id === 0 && own.overrides !== undefined && isAutomaticGroup(state, own)) return step('');
   if (item.id === 0) return absenceStep(row, own, occasion);
   if (item.topic !== undefined) return topicStep(copier, row, own, item, occasion);

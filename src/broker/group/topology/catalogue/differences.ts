@@ -85,7 +85,7 @@ export function messageAbout(key: string, standing: string, note: string): strin
   if (standing === STANDING.same) return key === REQUIREMENT_KEY ? '' : note;
   if (standing === STANDING.kept && key === REQUIREMENT_KEY)
     return `another one (catalogue: ${note})`;
-  if (standing === STANDING.own) return 'not in the catalogue';
+  if (standing === STANDING.own) return note || 'not in the catalogue';
   if (standing === STANDING.wanted) return `waits until every member can comply with: ${note}`;
   return standing === STANDING.missing ? 'only in the catalogue' : note;
 }
