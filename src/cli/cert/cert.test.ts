@@ -108,6 +108,25 @@ test('--all renews nothing unless the cluster of the authority says who is revok
   await cert(0, 'renew', 'n1');
 });
 
+test('the folders of machines follow a renewal and a rotation', async () => {
+  const { cert, files, terminal } = await anAuthority();
+  terminal.disk.list = async (folder) => [
+    ...new Set(
+      [...files.keys()].flatMap((path) =>
+        path.startsWith(`${folder}/`) ? path.slice(folder.length + 1).split('/', 1) : [],
+      ),
+    ),
+  ];
+  const init = 'init --production --cluster-id pay --out /pay --voters n1=a:10912 --namesrv a:9876';
+  equal(await terminal.run(...init.split(' ')), 0, terminal.stderr.text);
+  for (const words of ['renew n1', 'rotate', 'renew n1 ns-a admin', 'rotate --finish']) {
+    await cert(0, ...words.split(' '), '--dir', '/pay/ca');
+    for (const path of ['issued/n1.pem', 'issued/ns-a.pem', 'ca.crt'])
+      equal(files.get(`/pay/mq-raft-n1/${basename(path)}`), files.get(`/pay/ca/${path}`), words);
+  }
+  ok(!files.has('/pay/mq-raft-n1/admin.pem'));
+});
+
 test('mistakes are explained and overwrite nothing', async () => {
   const { cert, files } = await anAuthority();
   files.set('junk', 'hello');

@@ -57,7 +57,13 @@ export type FindEnded = (
   authority: ClusterAuthority,
 ) => Promise<(file: CertificateFile) => string | null>;
 
-export const authorityVerbs = (findEnded: FindEnded): readonly Verb[] => [
+/** Passes a change of the authority on to the copies of its files. */
+export type UpdateCopies = (invocation: Invocation, authority: ClusterAuthority) => Promise<void>;
+
+export const authorityVerbs = (
+  findEnded: FindEnded,
+  updateCopies: UpdateCopies,
+): readonly Verb[] => [
   {
     name: 'init',
     short: null,
@@ -100,7 +106,7 @@ Examples:
         .argument('[names...]', 'names given to `cert issue`')
         .option('--all', 'all but revoked ones and removed nodes; asks the cluster')
         .option('--valid-for <duration>', 'lifetime (default: as before)', parseValidity);
-      perform(command, run, (job) => renew(job, findEnded));
+      perform(command, run, (job) => renew(job, findEnded), updateCopies);
     },
   },
   {
@@ -114,7 +120,12 @@ Examples:
   mq-raft cert rotate
   mq-raft cert rotate --finish`,
     build: (command, run) =>
-      perform(command.option('--finish', 'stop trusting the old authority'), run, rotate),
+      perform(
+        command.option('--finish', 'stop trusting the old authority'),
+        run,
+        rotate,
+        updateCopies,
+      ),
   },
   {
     name: 'show',
@@ -135,12 +146,19 @@ Examples:
   },
 ];
 
-function perform(command: Command, run: Run, work: (job: Job) => Promise<CliExit> | CliExit): void {
+function perform(
+  command: Command,
+  run: Run,
+  work: (job: Job) => Promise<CliExit> | CliExit,
+  updateCopies?: UpdateCopies,
+): void {
   command.option('--dir <directory>', 'directory of the authority', 'mq-raft-ca').action(() =>
     run(command, async (invocation) => {
       const options = command.opts<CertOptions>();
       const authority = new ClusterAuthority(options.dir, invocation.environment);
-      return work({ invocation, authority, options, args: command.args });
+      const exit = await work({ invocation, authority, options, args: command.args });
+      await updateCopies?.(invocation, authority);
+      return exit;
     }),
   );
 }

@@ -82,8 +82,7 @@ export class KeyRotation {
   async #updateFolders(): Promise<void> {
     const { path } = this.#options.files;
     const directory = new ProductionDirectory(dirname(path), this.#invocation.environment);
-    if (directory.keyPath === normalize(path) && directory.exists)
-      await directory.updateKeyCopies();
+    if (directory.keyPath === normalize(path) && directory.exists) await directory.updateCopies();
   }
 
   /** Credentials that rest on the old key would end with it, before the last server has been asked. */

@@ -160,14 +160,23 @@ export class ProductionDirectory {
     return this.describe(machine);
   }
 
-  /** Gives the machines' folders the present key file, so that none installs a retired key. */
-  async updateKeyCopies(): Promise<void> {
+  /** Brings the copies in the machines' folders up to date, so that none installs a retired key, certificate or authority. */
+  async updateCopies(): Promise<void> {
     const { files, stores } = this.#world;
-    const key = this.#read(this.keyPath);
-    for (const name of await stores.disk.list(this.path)) {
-      const path = join(this.path, name, 'access.key');
-      if (name.startsWith('mq-raft-') && files.exists(path) && files.read(path) !== key)
-        files.write(path, key, SECRET_MODE);
+    const originals = [
+      [this.keyPath, SECRET_MODE],
+      [this.authority.trustPath, PUBLIC_MODE],
+      ...(await this.authority.issued()).map(({ path }) => [path, SECRET_MODE] as const),
+    ] as const;
+    const folders = (await stores.disk.list(this.path)).filter((name) =>
+      name.startsWith('mq-raft-'),
+    );
+    for (const [original, mode] of originals) {
+      const text = this.#read(original);
+      for (const folder of folders) {
+        const path = join(this.path, folder, basename(original));
+        if (files.exists(path) && files.read(path) !== text) files.write(path, text, mode);
+      }
     }
   }
 

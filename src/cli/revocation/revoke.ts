@@ -1,11 +1,12 @@
 /** `mq-raft cert revoke|list`: the cluster's list of revoked certificates. */
+
 import type { Command } from 'commander';
 import { partsOf } from '../../client/every-group.ts';
 import { fingerprintOf, nameOf } from '../../io/certificate-chain.ts';
 import { identityInAltNames } from '../../io/certificate-identity.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
 import { FINGERPRINT, holderName } from '../../protocol/requests/certificates.ts';
-import { authorityVerbs } from '../cert/cert.ts';
+import { authorityVerbs, type UpdateCopies } from '../cert/cert.ts';
 import { readCertificates, refusal } from '../cert/cluster-authority.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, printDryRun } from '../invocation/dry-run.ts';
@@ -15,6 +16,7 @@ import { addNoun, type Verb } from '../invocation/verb.ts';
 import { keyHolders, labelOf, requireAllGroups } from '../key/key-holders.ts';
 import { jsonLine } from '../output/json.ts';
 import { printable, timeText } from '../output/text.ts';
+import { ProductionDirectory } from '../production/production-directory.ts';
 import { findEnded } from './ended.ts';
 
 interface Named {
@@ -22,6 +24,9 @@ interface Named {
   /** Empty if only the fingerprint is known. */
   readonly name: string;
 }
+
+const updateCopies: UpdateCopies = async ({ environment }, { trustPath }) =>
+  ProductionDirectory.around(trustPath, environment)?.updateCopies();
 
 const revoke: Verb = {
   name: 'revoke',
@@ -51,7 +56,7 @@ const list: Verb = {
 
 export function addCertCommand(program: Command, run: Run): readonly Command[] {
   const description = 'certificates for mutual TLS and for users';
-  const verbs = [...authorityVerbs(findEnded), revoke, list];
+  const verbs = [...authorityVerbs(findEnded, updateCopies), revoke, list];
   return addNoun(program, { name: 'cert', description, verbs }, run);
 }
 
