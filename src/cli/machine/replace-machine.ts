@@ -7,6 +7,8 @@ import { SMALL_FILE_SIZE_BYTES_MAX } from '../../base/text-file.ts';
 import { addAllowOption, type ChangeFlags } from '../change/change-options.ts';
 import { ClusterAccess } from '../cluster/file/cluster-access.ts';
 import type { ClusterFile } from '../cluster/file/cluster-file.ts';
+import { describeGroup } from '../cluster/file/export.ts';
+import { withGroups } from '../cluster/file/file-text.ts';
 import { countedFormOf } from '../cluster/file/leaving-groups.ts';
 import { commandOf, problemsError } from '../cluster/file/output.ts';
 import { parseClusterFile } from '../cluster/file/parse.ts';
@@ -83,15 +85,15 @@ async function replace(invocation: Invocation, job: Job): Promise<number> {
   const leaving = omitted.some(({ isLeaving }) => isLeaving) ? omitted : [];
   const exit = await requireApplied(access, path, leaving);
   if (exit !== CLI_EXIT.ok) return exit;
-  const after = replacedFile(before, { from, to, usedIds: usedIdsOf(seen, job) });
-  const changed = fileOf(`${path}, with ${to}`, after, seen);
+  const replacement = { from, to, usedIds: usedIdsOf(seen, job) };
+  const last = replacedFile(before, replacement);
+  const changed = fileOf(`${path}, with ${to}`, last, seen);
   requireChanged(file, changed, job);
-  for (const { name, report } of leaving.filter((each) => !countedFormOf(changed, each))) {
-    for (const { nodeId } of membersOn(from, report))
-      note(
-        `warning: ${nodeId} of ${name} is not replaced, because the file lacks that broker group; use \`mq-raft member replace\``,
-      );
-  }
+  // A count cannot derive these. They are in the file until the repair has ended, so that `cluster apply` can resume it.
+  const guests = leaving.filter(
+    (each) => !countedFormOf(changed, each) && membersOn(from, each.report).length > 0,
+  );
+  const after = replacedFile(withGroups(before, guests.map(describeGroup)), replacement);
 
   const read: UserFiles['read'] = (asked, sizeBytesMax) =>
     asked === path ? after : environment.files.read(asked, sizeBytesMax);
@@ -117,7 +119,15 @@ async function replace(invocation: Invocation, job: Job): Promise<number> {
   const written = `${path} has the new nodes. To continue later: ${commandOf({ words: apply })}`;
   note(written);
   invocation.changesMade.push(written);
-  return access.run([...repair, '--yes', ...(options.wait ? [] : ['--no-wait'])]);
+  const names = guests.map(({ name }) => name).join(', ');
+  if (after !== last)
+    note(
+      `Until the repair ends, it also lists ${names}. If you continue later, remove that afterwards.`,
+    );
+  const end = await access.run([...repair, '--yes', ...(options.wait ? [] : ['--no-wait'])]);
+  if (after !== last && end === CLI_EXIT.ok && options.wait)
+    environment.files.write(path, last, FILE_MODE);
+  return end;
 }
 
 function fileOf(name: string, text: string, seen?: Survey): ClusterFile {

@@ -1,5 +1,9 @@
-import { equal } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { NodeId } from '../../base/units.ts';
+import { withGroups } from '../cluster/file/file-text.ts';
+import { sitesSteps } from '../cluster/file/member-steps.ts';
+import { parseClusterFile } from '../cluster/file/parse.ts';
 import { replacedFile } from './replaced-file.ts';
 
 const fileWith = (host: string, first: string, second: string, listed = host) => `cluster: c
@@ -40,4 +44,31 @@ test('an IPv6 address is found in either form, and is quoted', () => {
     replacedFile(before, { from: '[fd00::1]', to: '[fd00::2]', usedIds: [] }),
     "broker-groups: { a: { voters: { n2: '[fd00::2]', m2: '[fd00::2]:14102' } } }",
   );
+});
+
+test('a broker group that is added to a file keeps its own places and rules', () => {
+  const text = `cluster: pay # ours
+machines: { h1: { zone: one } }
+sites: { survives: zone, leader-zones: [one], standby-lag-max: 5 }
+name-servers: [h1]
+broker-groups:
+  broker-a: { voters: { n1: h1 } }
+`;
+  const node = {
+    nodeId: NodeId('b1'),
+    raftAddress: 'h2:10912',
+    zone: 'two',
+    isStandby: false,
+    line: 0,
+  };
+  const longer = withGroups(text, [{ name: 'broker-b', line: 0, nodes: [node], sites: {} }]);
+  ok(longer.includes('# ours'));
+  const parsed = parseClusterFile(replacedFile(longer, { from: 'h2', to: 'h3', usedIds: ['b1'] }));
+  ok('file' in parsed, JSON.stringify(parsed));
+  const added = parsed.file.groups[1]!;
+  deepEqual(
+    added.nodes.map(({ nodeId, raftAddress, zone }) => [nodeId, raftAddress, zone]),
+    [['b2', 'h3:10912', 'two']],
+  );
+  deepEqual(sitesSteps(added, {}, null), []);
 });

@@ -215,8 +215,16 @@ test('machine replace neither waits for a retirement that is under way, nor begi
     scene.nameServers[0]!.routesNow = routes;
     const brokerGroups = [{ brokerGroup: 'broker-b', isLeaving }];
     const state = { kind: 'catalogueState', phase: 'home', brokerGroups };
-    const { answer } = scene.cluster;
+    const { answer, answerAdmin } = scene.cluster;
+    // No count derives its nodes.
+    const leaving = new Scene();
+    leaving.members = leaving.members.map((member, at) => {
+      return { ...member, nodeId: NodeId(`b${at + 1}`), raftAddress: `10.0.0.${at + 1}:10922` };
+    });
+    scene.cluster.answerAdmin = (call, address) =>
+      (/^b1:|:10922$/.test(address) ? leaving.cluster.answerAdmin : answerAdmin)(call, address);
     scene.featureLevel = SERVED_LEVEL_MIN;
+    leaving.featureLevel = SERVED_LEVEL_MIN;
     scene.cluster.answer = (request, address) => {
       if (request.kind === 'settingList') return answered({ kind: 'settings', settings: [] });
       const isState = request.kind === 'catalogueState';
@@ -229,8 +237,11 @@ test('machine replace neither waits for a retirement that is under way, nor begi
       scene.stderr.text,
     );
     deepEqual(scene.changes, isLeaving ? IN_PLACE : []);
-    // Its nodes are not those that a count derives.
-    if (isLeaving) match(scene.stderr.text, /warning: n3 of broker-b is not replaced/);
+    deepEqual(
+      leaving.changes,
+      isLeaving ? ['remove b3', 'add b4 10.0.0.3:10922', 'promote b4'] : [],
+    );
+    equal(scene.files.get('cluster.yaml'), isLeaving ? NEW_DISK : FILE);
   }
 });
 

@@ -103,7 +103,7 @@ export function describe(
   };
 }
 
-function describeGroup({ name, policy, registered, report }: RunningGroup): FileGroup {
+export function describeGroup({ name, policy, registered, report }: RunningGroup): FileGroup {
   const { survives, leaderZones: zones = [], standbyLagMaxMessages } = policy;
   const members = report.members.filter(
     ({ nodeId, isStandby }) => isStandby || report.voters.includes(nodeId),

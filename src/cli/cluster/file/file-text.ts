@@ -1,5 +1,5 @@
 /** The text of a cluster file, as `cluster export` writes it. */
-import { loadYaml } from '../../../config/yaml-file.ts';
+import { loadYaml, parseYaml } from '../../../config/yaml-file.ts';
 import {
   isLocated,
   type Location,
@@ -50,6 +50,29 @@ export function clusterFileText(
     },
   });
   return HEAD + (dataDirLine || NO_DATA_DIR) + document.toString({ lineWidth: 0 });
+}
+
+/** The text of a valid file, with further broker groups as they run. */
+export function withGroups(text: string, groups: readonly FileGroup[]): string {
+  if (groups.length === 0) return text;
+  const { document } = parseYaml(text, 'failsafe');
+  const put = (path: readonly string[], value: object) =>
+    document.setIn(path, document.createNode(value));
+  for (const group of groups) {
+    // The file's own rules would apply in place of those that the group lacks.
+    const off = {
+      survives: 'off',
+      'leader-zones': [],
+      'commit-in-two': 'off',
+      'standby-lag-max': 'off',
+    };
+    const sites = document.has('sites') && { sites: { ...off, ...sitesValue(group.sites) } };
+    put(['broker-groups', group.name], { ...groupValue(group), ...sites });
+  }
+  const hasMachines = loadYaml().isMap(document.get('machines'));
+  for (const [host, location] of hasMachines ? machinesOf({ groups, nameServers: [] }) : [])
+    if (!document.hasIn(['machines', host])) put(['machines', host], location);
+  return document.toString({ lineWidth: 0 });
 }
 
 function shortAddress(address: string, port: number): string {
