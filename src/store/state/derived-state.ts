@@ -58,6 +58,8 @@ export interface DerivedState extends StateReader {
   takeSnapshot(): Promise<StateSnapshot>;
   /** Like `takeSnapshot`, but with all rows, for comparison. */
   takeView(): Promise<KvView>;
+  /** Verifies a few rows, or gives them checksums. @returns whether a pass has ended @throws FatalError at damage */
+  scrubStep(): boolean;
   /** Commits what is applied, then releases the database. Idempotent. */
   close(): Promise<void>;
   /** The highest feature level that this program supports. */

@@ -140,3 +140,13 @@ export const ROW_CHECKSUMS = {
   /** A commit with more takes further memory, which is not kept. */
   reusedSizeBytesMax: 8 * MIB,
 } as const;
+
+/** The pass over all rows. It reads on the event loop, and its pages may not be in memory. */
+export const ROW_SCRUB = {
+  stepRowsMax: 256,
+  stepSizeBytesMax: 64 * KIB,
+  stepPauseMs: 250,
+  passPauseMs: 10 * 60_000,
+  /** Misses that are remembered until the next commit, and not verified again. */
+  absentKeysMax: 16_384,
+} as const;

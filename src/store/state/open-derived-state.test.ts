@@ -132,6 +132,41 @@ test('rows get checksums at their feature level, and one that differs is rebuilt
   assert.deepEqual(await dumpOf(home.numbered(2)), rows);
 });
 
+test('the scrub gives an idle database its checksums, and finds a flipped key that nobody reads', async (t) => {
+  const home = await Home.create(t);
+  const log = busyLog();
+  const unread = Array.from({ length: 5_000 }, (_, at) => `\xf0unread${at}.`);
+  const store = new LmdbKvStore(home.numbered(1));
+  const line = { atMs: 1, actor: '', action: '', phase: '', planHash: '', details: '' };
+  const deed = { kind: 'setFeatureLevel', level: LEVEL_OF.rowChecksums } as const;
+  log.append({ kind: 'admin', deed, line: { ...line, configIndex: LogIndex(0) } });
+  const unchecked = await openDerivedState({
+    kv: store,
+    onEvent: () => {},
+    durableIndexMax: log.lastIndex,
+  });
+  await store.commit(new Map(unread.map((key) => [key, Buffer.from('v')])));
+  replay(unchecked, log);
+  await unchecked.close();
+  const scrub = async () => {
+    const state = await home.open(log);
+    try {
+      while (!state.scrubStep()) await state.flushed();
+    } finally {
+      await state.close();
+    }
+  };
+  await scrub();
+  const path = join(home.numbered(1), 'data.mdb');
+  const file = await readFile(path);
+  // The order of the keys stays.
+  for (let at = file.indexOf('d999.'); at >= 0; at = file.indexOf('d999.', at + 1))
+    file[at + 4]! ^= 1;
+  await writeFile(path, file);
+  await assert.rejects(scrub(), /the checksum of a row differs/);
+  assert.deepEqual(home.setAside, ['databaseDamaged']);
+});
+
 test('a database that was deleted is rebuilt byte for byte', async (t) => {
   const home = await Home.create(t);
   const log = busyLog();

@@ -228,6 +228,15 @@ export class StateMachine extends StateReader implements DerivedState {
     return taken;
   }
 
+  scrubStep(): boolean {
+    if (this.#closing !== null || this.#commitFailure !== null || this.#hasGivenUp) return false;
+    const step = this.#store.scrubStep?.() ?? 'finished';
+    // Entries that are not flushed yet bring a commit by themselves.
+    if (step === 'needsCommit' && this.unflushedEntries === 0)
+      this.#commit ??= this.#commitApplied();
+    return step === 'finished';
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#flushAndClose();
     return this.#closing;

@@ -95,6 +95,10 @@ export class SwitchableState extends StateReader implements DerivedState {
     return this.#current.takeView();
   }
 
+  scrubStep(): boolean {
+    return this.#current.scrubStep();
+  }
+
   close(): Promise<void> {
     return this.#current.close();
   }

@@ -184,6 +184,16 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         'the next commit goes on',
       ],
       [
+        'Rows of the database that the scrubber verifies',
+        `${count(state.ROW_SCRUB.stepRowsMax)} or ${size(state.ROW_SCRUB.stepSizeBytesMax)} every ${time(state.ROW_SCRUB.stepPauseMs)}, with ${time(state.ROW_SCRUB.passPauseMs)} between passes`,
+        'the next step goes on',
+      ],
+      [
+        'Lookups without a row that are remembered until the next commit',
+        count(state.ROW_SCRUB.absentKeysMax),
+        'each is verified again',
+      ],
+      [
         'Life of a reader of the database',
         `${time(state.READER_LIFE.baseMs)}, and ${time(state.READER_LIFE.perMibMs)} for each MiB of the database`,
         'the snapshot is taken again later; `verify` skips the state',

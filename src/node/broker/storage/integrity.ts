@@ -6,6 +6,7 @@ import { FatalError } from '../../../base/errors.ts';
 import type { IntegrityReport } from '../../../broker/group/admin/view/node-report.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Disk } from '../../../io/disk.ts';
+import { PeriodicTask } from '../../../io/periodic-task.ts';
 import { CheckpointProposer } from '../../../replica/consistency-check/checkpoint-proposer.ts';
 import { CheckpointVerifier } from '../../../replica/consistency-check/checkpoint-verifier.ts';
 import { type Divergence, divergenceText } from '../../../replica/consistency-check/divergence.ts';
@@ -27,6 +28,7 @@ import {
 } from '../../../store/log/scrub/scrubber.ts';
 import { DerivedDirectory } from '../../../store/state/derived-directory.ts';
 import type { KvStore } from '../../../store/state/kv/kv-store.ts';
+import { ROW_SCRUB } from '../../../store/state/limits.ts';
 import { withScratchDatabase } from '../../../store/state/scratch-database.ts';
 import { exitWith } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
@@ -87,7 +89,9 @@ export function startIntegrity(parts: IntegrityParts): Integrity {
     onDamage,
     checkpoint: () => proposer.checkpoint(),
   });
+  const rowScrubber = rowScrubberOf(parts);
   scrubber?.start();
+  if (scrubber !== null) rowScrubber.start(ROW_SCRUB.stepPauseMs);
   verifier.start();
   const { directory } = options;
   logger.debug({ event: 'soundness.started', directory }, 'Log integrity checks started');
@@ -104,6 +108,7 @@ export function startIntegrity(parts: IntegrityParts): Integrity {
     scrubNow: () => scrubNow(scrubber),
     stop: async () => {
       response.stop();
+      rowScrubber.stop();
       await Promise.all([scrubber?.stop(), verify.stop(), proposer.stop(), verifier.stop()]);
     },
   };
@@ -127,6 +132,16 @@ function scrubberOf(
       onEvent(event);
       if (event.kind === 'scrubFound') onDamage(event.damage);
     },
+  });
+}
+
+function rowScrubberOf({ clock, replica }: IntegrityParts): PeriodicTask {
+  return new PeriodicTask(clock, () => {
+    try {
+      return replica.state.scrubStep() ? ROW_SCRUB.passPauseMs : ROW_SCRUB.stepPauseMs;
+    } catch (error) {
+      return exitWith(error);
+    }
   });
 }
 

@@ -35,6 +35,7 @@ export const TABLE = {
   topic: 'T',
   uniqueKey: 'U',
   windowMeta: 'W',
+  hashRun: 'b',
   /** Topics deleted whose rows are still being removed. */
   purge: 'X',
   /** How far dead rows of messages are removed. */

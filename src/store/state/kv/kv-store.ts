@@ -46,6 +46,9 @@ export interface KvView {
   close(): void;
 }
 
+/** `needsCommit`: some rows lack a checksum, and get one with each commit. */
+export type ScrubStep = 'underWay' | 'finished' | 'needsCommit';
+
 export interface KvStore {
   /** The value, owned by the caller; null when absent. Sees finished commits only. */
   get(key: KvKey): Uint8Array | null;
@@ -65,6 +68,8 @@ export interface KvStore {
   view(): KvView;
   /** Condemns a database that has lost a row. Only stores on a disk implement this. @returns the error to throw */
   damaged?(details: string): Error;
+  /** Verifies the next few rows of a pass over all. Only stores on a disk implement this. @throws FatalError */
+  scrubStep?(): ScrubStep;
   /** Removes every row. */
   clear(): Promise<void>;
   /** Open views become unusable. Idempotent. */

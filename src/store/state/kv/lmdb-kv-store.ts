@@ -11,14 +11,15 @@ import { type Key, open, type RangeOptions, type RootDatabase, type Transaction 
 import { assert } from '../../../base/assert.ts';
 import { ByteBuilder } from '../../../base/byte-builder.ts';
 import { GIB, MIB } from '../../../base/sizes.ts';
-import { AUTO_FLUSH_CHANGES, READER_LIFE } from '../limits.ts';
-import { END_KEY, FIRST_KEY, writeBinary } from './key-codec.ts';
+import { AUTO_FLUSH_CHANGES, READER_LIFE, ROW_SCRUB } from '../limits.ts';
+import { END_KEY, FIRST_KEY, TABLE, writeBinary } from './key-codec.ts';
 import {
   type KvChanges,
   type KvKey,
   type KvRow,
   type KvStore,
   type KvView,
+  type ScrubStep,
   ViewRevoked,
 } from './kv-store.ts';
 import { type FailureOptions, LmdbFailures } from './lmdb-failures.ts';
@@ -71,6 +72,12 @@ const OPTIONS = {
   noSubdir: false,
 } as const;
 
+/**
+ * Indexes that are searched in vain for most new messages, where a second look would cost 10 µs each time. A row
+ * that is hidden here causes a duplicate or an incomplete search, and the scrub finds it.
+ */
+const INDEX_TABLES: readonly string[] = [TABLE.key, TABLE.uniqueKey, TABLE.repeat, TABLE.hashRun];
+
 export interface LmdbOptions extends FailureOptions {
   /**
    * Whether a commit is durable when it resolves, at the cost of one fsync each. Needed for a database that must be
@@ -100,6 +107,9 @@ export class LmdbKvStore implements KvStore {
   readonly #views = new Map<LmdbView, number>();
   readonly #cursors = new Set<Cursor>();
   readonly #checksums = new ChecksumWriter();
+  /** Keys that the last finished commit is proven to lack. */
+  readonly #absent = new Set<KvKey>();
+  #scrubFrom = FIRST_KEY;
   /** Where checksums end after the last finished commit; null until the first read. */
   #knownBorder: KvKey | null = null;
   /** Where they end after the running commit. Reads can see the commit before it resolves. */
@@ -121,10 +131,37 @@ export class LmdbKvStore implements KvStore {
     this.#failures.requireNone();
     try {
       const stored = this.#database.getBinary(key);
-      return stored === undefined ? null : this.#unwrap(key, stored);
+      if (stored !== undefined) return this.#unwrap(key, stored);
+      if (!INDEX_TABLES.includes(key.charAt(0))) this.#requireAbsent(key);
+      return null;
     } catch (error) {
       throw this.#failures.ofRead(error);
     }
+  }
+
+  /** A search that a flipped bit in a key has misled ends beside that key. A range verifies the rows on both sides. */
+  #requireAbsent(key: KvKey): void {
+    if (this.#absent.has(key)) return;
+    const [row] = this.range(key, `${key}\x00`);
+    if (row !== undefined) throw this.#failures.damaged('a lookup misses a row');
+    if (this.#absent.size < ROW_SCRUB.absentKeysMax) this.#absent.add(key);
+  }
+
+  scrubStep(): ScrubStep {
+    if (this.#isConverting) return 'needsCommit';
+    let [rowCount, sizeBytes] = [0, 0];
+    for (const { key, value } of this.range(this.#scrubFrom, END_KEY)) {
+      this.#scrubFrom = key;
+      if (++rowCount > ROW_SCRUB.stepRowsMax || sizeBytes >= ROW_SCRUB.stepSizeBytesMax)
+        return 'underWay';
+      sizeBytes += key.length + value.length;
+    }
+    this.#scrubFrom = FIRST_KEY;
+    return 'finished';
+  }
+
+  get #isConverting(): boolean {
+    return this.#border !== END_KEY && this.#options.addsChecksums?.() === true;
   }
 
   range(from: KvKey, to: KvKey): Generator<KvRow> {
@@ -153,8 +190,7 @@ export class LmdbKvStore implements KvStore {
     this.#revokeOldViews();
     this.#releaseCursors();
     const before = this.#lastTransaction();
-    const isConverting = this.#border !== END_KEY && this.#options.addsChecksums?.() === true;
-    const conversion = isConverting ? nextConversion(this, this.#border) : null;
+    const conversion = this.#isConverting ? nextConversion(this, this.#border) : null;
     const border = conversion?.border ?? this.#border;
     this.#nextBorder = border;
     this.#checksums.clear();
@@ -174,6 +210,7 @@ export class LmdbKvStore implements KvStore {
       // A cursor that was opened meanwhile would show rows from before the new border.
       if (conversion !== null) this.#releaseCursors();
       this.#knownBorder = border;
+      this.#absent.clear();
       this.#hasLastCommitFailed = false;
     } catch (error) {
       this.#hasLastCommitFailed = true;
@@ -371,7 +408,10 @@ function* rowsOf(
   try {
     let previous: KvKey | null = null;
     cursor = cursorAt(from);
-    for (let step = cursor.next(); step.done !== true; step = cursor.next()) {
+    let step = cursor.next();
+    if (from !== FIRST_KEY && step.value?.key !== from && hidesRowBefore(database, range))
+      throw failures.damaged('its keys are out of order');
+    for (; step.done !== true; step = cursor.next()) {
       const row = step.value;
       const isInOrder = previous === null ? row.key >= from : row.key > previous;
       if (!isInOrder) throw failures.damaged('its keys are out of order');
@@ -391,11 +431,20 @@ function* rowsOf(
   }
 }
 
+/** The package's default for `end` is a key of another encoding. */
+const BACKWARDS: object = { reverse: true, end: undefined };
+
+/** Whether the row before the range belongs in it. @throws FatalError if a flipped bit has moved its key out */
+function hidesRowBefore(database: Database, { from, within, unwrap }: Range): boolean {
+  const [before] = database.getRange({ ...BACKWARDS, ...within, start: from, limit: 1 });
+  if (before === undefined) return false;
+  unwrap(before.key, before.value);
+  return before.key >= from;
+}
+
 /** @param previous the last key that the range had */
 function endsAt(database: Database, { from, within }: Range, previous: KvKey | null): boolean {
-  // The package's default for `end` is a key of another encoding.
-  const backwards: object = { reverse: true, end: undefined };
-  const [last] = database.getKeys({ ...backwards, ...within, limit: 1 });
+  const [last] = database.getKeys({ ...BACKWARDS, ...within, limit: 1 });
   if (last === undefined) return previous === null;
   if (previous === null ? last < from : last <= previous) return true;
   // The following rows may belong to a commit that finished meanwhile. In that case they can be read.

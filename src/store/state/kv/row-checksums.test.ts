@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { open } from 'lmdb';
+import { FatalError } from '../../../base/errors.ts';
 import { DERIVED_FORMAT_VERSION } from '../limits.ts';
 import { END_KEY, FIRST_KEY, TABLE } from './key-codec.ts';
 import type { KvView } from './kv-store.ts';
@@ -62,6 +63,54 @@ test('a key that a flipped bit has moved beyond a range does not end that range'
   const store = new LmdbKvStore(directory);
   throws(() => [...store.range('P', 'Q')], /checksum/);
   await store.close();
+});
+
+test('a flipped bit in a key hides no row from a lookup or a range, in a leaf or a branch', async (t) => {
+  const keyAt = (at: number) => `P${String(at).padStart(5, '0')}.`;
+  const keys = Array.from({ length: 600 }, (_, at) => keyAt(at));
+  const source = await aDirectory(t);
+  await commitTo(
+    new LmdbKvStore(source, CHECKED),
+    Object.fromEntries(keys.map((key) => [key, 'v'])),
+  );
+  const intact = await readFile(join(source, 'data.mdb'));
+  // The first key of a leaf is also in the branch page above it.
+  const parting = keys.find((key) => intact.indexOf(key) !== intact.lastIndexOf(key))!;
+  const places = [intact.indexOf(parting), intact.lastIndexOf(parting), intact.indexOf(keyAt(70))];
+  const reads = [
+    (store: LmdbKvStore, key: string) => store.get(key) !== null,
+    (store: LmdbKvStore, key: string) => [...store.range(key, `${key}\xff`)].length === 1,
+  ];
+  for (const place of places) {
+    for (const [byte, bit] of [
+      [0, 0x10],
+      [0, 0x01],
+      [4, 0x01],
+      [4, 0x02],
+    ] as const) {
+      const [directory, file] = [await aDirectory(t), Buffer.from(intact)];
+      file[place + byte]! ^= bit;
+      await writeFile(join(directory, 'data.mdb'), file);
+      for (const finds of reads) {
+        for (const key of [
+          parting,
+          keyAt(keys.indexOf(parting) - 1),
+          keyAt(69),
+          keyAt(70),
+          keyAt(71),
+        ]) {
+          const store = new LmdbKvStore(directory);
+          try {
+            ok(finds(store, key), `${key} is hidden by bit ${bit} of byte ${place + byte}`);
+          } catch (error) {
+            if (!(error instanceof FatalError)) throw error;
+          } finally {
+            await store.close();
+          }
+        }
+      }
+    }
+  }
 });
 
 test('earlier versions read a database until it gets checksums, and then take it for a newer one', async (t) => {

@@ -3,7 +3,7 @@
  * bucket. An entry of a row is the hash of an id or key and the number of its message, relative to the run.
  */
 import { viewOf } from '../../../../base/bytes.ts';
-import { readU32Key, u32Key } from '../../kv/key-codec.ts';
+import { readU32Key, TABLE, u32Key } from '../../kv/key-codec.ts';
 import type { KvKey, KvRow } from '../../kv/kv-store.ts';
 import { defineTable, type TableForm, u64Column } from '../define-table.ts';
 
@@ -21,7 +21,7 @@ export const hashedFrom = {
 };
 
 export const hashRuns: TableForm = {
-  prefix: 'b',
+  prefix: TABLE.hashRun,
   name: 'hash runs',
   since: 2,
   snapshot: 'derived',
