@@ -19,14 +19,24 @@ export class ClusterSender {
     this.#invocation = invocation;
   }
 
-  /** @returns a receipt that names its broker group, if there are several */
-  async send(message: OutgoingMessage, options: SendOptions): Promise<SendReceipt> {
-    const via = await this.groupFor(message.topic, message.messageId);
+  /**
+   * @param messages at least one, for one queue; all are stored or none
+   * @returns receipts that name their broker group, if there are several
+   */
+  async send(
+    messages: readonly OutgoingMessage[],
+    options: SendOptions,
+  ): Promise<readonly SendReceipt[]> {
+    const { messageId, topic } = messages[0]!; // at least one
+    const via = await this.groupFor(topic, messageId);
     try {
       const through = via === null ? options : { ...options, via };
-      const [receipt] = await this.#invocation.client().send([message], through);
-      if (receipt === undefined) throw new BrokerError('internal', 'The answer has no receipt');
-      return via === null ? receipt : { ...receipt, brokerGroup: receipt.brokerGroup ?? via };
+      const receipts = await this.#invocation.client().send(messages, through);
+      if (receipts.length !== messages.length)
+        throw new BrokerError('internal', 'The answer lacks a receipt');
+      return via === null
+        ? receipts
+        : receipts.map((each) => ({ ...each, brokerGroup: each.brokerGroup ?? via }));
     } catch (error) {
       if (via === null || !(error instanceof BrokerError) || error.code !== 'timeout') throw error;
       this.#silent.add(via);

@@ -43,7 +43,8 @@ function progressOf(hasMessage: boolean): BrokerReply {
 function handingOut(...messages: DeliveredMessage[]) {
   const left = [...messages];
   return (request: BrokerRequest): BrokerReply => {
-    if (request.kind === 'ack') return answered({ kind: 'acked', outcomes: ['ok'] });
+    if (request.kind === 'ack')
+      return answered({ kind: 'acked', outcomes: request.handles.map(() => 'ok') });
     if (request.kind === 'queueProgress') return progressOf(left.length > 0);
     if (request.kind !== 'receive') return failed('topicNotFound', 'neither receive nor ack');
     return answered({ kind: 'received', messages: left.splice(0, request.batchSize) });
@@ -79,7 +80,9 @@ test('consume --until-empty takes all and stops', async () => {
   const messages = Array.from({ length: 40 }, (_, i) => aMessage({ queueOffset: QueueOffset(i) }));
   const terminal = new MemoryTerminal(handingOut(...messages));
   equal(await terminal.run('consume', 'orders', '--group', 'demo', '--until-empty'), 0);
-  equal(terminal.stdout.text.split('(acked)\n').length, 41);
+  equal(terminal.stdout.text.match(/^orders\/2@/gm)?.length, 40);
+  const verdicts = terminal.stdout.text.match(/(?<=\()\d* ?acked(?=\)\n)/g);
+  deepEqual(verdicts, ['acked', 'acked', '2 acked', '4 acked', '8 acked', '16 acked', '8 acked']);
 });
 
 test('consume --until-empty goes on after an empty receive while a message waits', async () => {
@@ -171,6 +174,18 @@ test('consume says when a message was not acknowledged', async () => {
   );
   await terminal.run('consume', 'orders', '--group', 'demo', '--max', '1');
   match(terminal.stdout.text, /\(not acked: it was delivered again meanwhile\)\n$/);
+});
+
+test('consume names the messages of a batch that were not acknowledged', async () => {
+  const serve = handingOut(...['a', 'b', 'c', 'd'].map((messageId) => aMessage({ messageId })));
+  const terminal = new MemoryTerminal((request) =>
+    request.kind === 'ack' && request.handles.length === 2
+      ? answered({ kind: 'acked', outcomes: ['staleHandle', 'ok'] })
+      : serve(request),
+  );
+  await terminal.run('consume', 'orders', '--group', 'demo', '--max', '4');
+  match(terminal.stdout.text, /\(1 acked\)\n$/);
+  match(terminal.stderr.text, /^c not acked: it was delivered again meanwhile\n4 messages/);
 });
 
 test('Ctrl-C ends consume with 130 and the count', async () => {

@@ -1,10 +1,11 @@
 /**
- * `mq-raft consume`: acknowledges each message after printing it, so that unprinted messages are redelivered. Messages
+ * `mq-raft consume`: acknowledges each batch after printing it, so that unprinted messages are redelivered. Messages
  * are shared with the group's other consumers.
  */
 
 import { type Command, Option } from 'commander';
 import {
+  type AckOutcome,
   BrokerError,
   type DeliveredMessage,
   type MessageFilter,
@@ -23,7 +24,7 @@ import { type Waiting, waitingFor } from './backlog-check.ts';
 import { expandedBody } from './body.ts';
 import { messageJson, messageText } from './message-output.ts';
 
-const BATCH_SIZE_MAX = 16;
+const BATCH_SIZE_MAX = 32;
 const LONG_POLL_MS = 10_000;
 /** After this long without a message, `--until-empty` asks every broker group whether one waits. */
 const EMPTY_AFTER_MS = 1_000;
@@ -102,7 +103,8 @@ async function consume(
       const leftMs = invocation.hasTimeout ? invocation.timeoutMs - silentMs : LONG_POLL_MS;
       if (leftMs <= 0) throw outOfTime(invocation, count, options.max);
       const waitMs = Math.min(options.untilEmpty === true ? EMPTY_AFTER_MS : LONG_POLL_MS, leftMs);
-      const batchSize = Math.min(BATCH_SIZE_MAX, max - count);
+      // Batches start small, because a reader such as `head` may leave after a few lines.
+      const batchSize = Math.min(BATCH_SIZE_MAX, max - count, Math.max(1, count));
       const asked = { topic, filter, batchSize, waitMs, options };
       const messages = await receive(invocation, asked);
       if (messages.length === 0 && options.untilEmpty === true) {
@@ -112,11 +114,10 @@ async function consume(
         offsetSum = waiting.offsetSum;
         if (clock.monotonicMs() - lastAtMs >= WITHHELD_MS_MAX) throw withheld(count, waiting);
       }
-      for (const message of messages) {
-        await printAndAck(invocation, message, options.group);
-        count++;
-      }
-      if (messages.length > 0) lastAtMs = clock.monotonicMs();
+      if (messages.length === 0) continue;
+      await printAndAck(invocation, messages, { ...options, topic });
+      count += messages.length;
+      lastAtMs = clock.monotonicMs();
     }
   } catch (error) {
     if (!(error instanceof Interrupted)) throw error;
@@ -169,30 +170,41 @@ async function receive(invocation: Invocation, asked: Asked): Promise<readonly D
   }
 }
 
+const VERDICTS: Readonly<Record<AckOutcome | 'unanswered', string>> = {
+  ok: 'acked',
+  staleHandle: 'not acked: it was delivered again meanwhile',
+  invalidHandle: 'not acked: the broker does not know the handle',
+  unanswered: 'not acknowledged: it will be redelivered',
+};
+
+/** In a table, the verdict ends the last line of the batch. */
 async function printAndAck(
   invocation: Invocation,
-  message: DeliveredMessage,
-  group: string,
+  messages: readonly DeliveredMessage[],
+  { group, topic }: { readonly group: string; readonly topic: string },
 ): Promise<void> {
-  const { output, paint, signal } = invocation;
-  const body = expandedBody(message);
+  const { note, output, paint, print, signal } = invocation;
   const isTable = output === 'table';
   const { stdout } = invocation.environment;
   const columns = stdout.isTty ? stdout.columns : null;
-  const text = isTable ? messageText(message, body, paint, columns) : messageJson(message, body);
-  invocation.print(text);
-  const { topic, handle } = message;
-  let verdict = 'not acknowledged: it will be redelivered';
+  const texts = messages.map((message) => {
+    const body = expandedBody(message);
+    return isTable ? messageText(message, body, paint, columns) : messageJson(message, body);
+  });
+  print(texts.join(isTable ? '\n' : ''));
+  let outcomes: readonly AckOutcome[] = [];
   try {
-    const [outcome] = await invocation
-      .client()
-      .ack({ group, topic, handles: [handle] }, { signal });
-    if (outcome === 'ok') verdict = 'acked';
-    else if (outcome === 'staleHandle') verdict = 'not acked: it was delivered again meanwhile';
-    else verdict = 'not acked: the broker does not know the handle';
+    await stdout.drained();
+    const handles = messages.map(({ handle }) => handle);
+    outcomes = await invocation.client().ack({ group, topic, handles }, { signal });
   } finally {
-    if (isTable) invocation.print(`  ${paint(`(${verdict})`, 'dim')}\n`);
-    else if (verdict !== 'acked') invocation.note(`${message.messageId} ${verdict}`);
+    const verdictAt = (at: number) => VERDICTS[outcomes[at] ?? 'unanswered'];
+    const isAlone = isTable && messages.length === 1;
+    const ackedCount = outcomes.filter((outcome) => outcome === 'ok').length;
+    if (isTable)
+      print(`  ${paint(`(${isAlone ? verdictAt(0) : `${ackedCount} acked`})`, 'dim')}\n`);
+    for (const [at, { messageId }] of messages.entries())
+      if (!isAlone && outcomes[at] !== 'ok') note(`${messageId} ${verdictAt(at)}`);
   }
 }
 

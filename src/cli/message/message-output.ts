@@ -4,7 +4,7 @@ import { jsonLine } from '../output/json.ts';
 import { durationText, type Paint, plural, printable } from '../output/text.ts';
 import { displayWidth, prefixWithin } from '../output/width.ts';
 
-const ACKED = '(acked)';
+const ACKED = '(32 acked)';
 /** A body is never truncated below this length, even if the line wraps. */
 const BODY_LENGTH_MIN = 32;
 

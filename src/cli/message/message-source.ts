@@ -88,23 +88,31 @@ export function inputNamed(text: string): { readonly path: string | null } | nul
   return text.startsWith('@') && text.length > 1 ? { path: text.slice(1) } : null;
 }
 
-/** @throws CliError with the line that cannot be sent; UserFileError */
+/**
+ * Yields the messages of each read together, so that a sender need not wait for more input to fill a batch.
+ * @throws CliError with the line that cannot be sent, after the lines before it; UserFileError
+ */
 export async function* messagesOf(
   { input, note }: Reading,
   path: string | null,
   each: Each,
-): AsyncGenerator<SourceMessage, void> {
+): AsyncGenerator<readonly SourceMessage[], void> {
   const whereOf = ({ lineNumber }: Piece): string =>
     `line ${lineNumber} of ${path ?? 'standard input'}`;
   const splitter = each === 'json' ? new JsonObjects() : new Lines();
-  function* messagesIn(pieces: Iterable<Piece>): Generator<SourceMessage> {
-    for (const piece of pieces) {
-      const text = piece.text.replace(/[\r\n]$/, '');
-      if (text.trim() === '') continue;
-      const message =
-        each === 'json' ? fromJson(text, whereOf(piece), note) : { body: Buffer.from(text) };
-      if (message.body.length > BODY_SIZE_BYTES_MAX) throw tooLarge(whereOf(piece));
-      yield message;
+  function* messagesIn(pieces: Iterable<Piece>): Generator<readonly SourceMessage[]> {
+    const messages: SourceMessage[] = [];
+    try {
+      for (const piece of pieces) {
+        const text = piece.text.replace(/[\r\n]$/, '');
+        if (text.trim() === '') continue;
+        const message =
+          each === 'json' ? fromJson(text, whereOf(piece), note) : { body: Buffer.from(text) };
+        if (message.body.length > BODY_SIZE_BYTES_MAX) throw tooLarge(whereOf(piece));
+        messages.push(message);
+      }
+    } finally {
+      yield messages;
     }
   }
   let decoder: TextDecoder | null = null;

@@ -1,9 +1,11 @@
 /** Sends many messages, generated or read from a file, and prints a summary. */
 
 import { createHistogram } from 'node:perf_hooks';
+import { KIB } from '../../base/sizes.ts';
 import type { CallOptions } from '../../client/routing-client.ts';
 import { delay } from '../../io/pause.ts';
 import { BrokerError, type OutgoingMessage, type SendReceipt } from '../../protocol/broker-api.ts';
+import { textsLengthOf } from '../../protocol/message-contents.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Pace } from '../invocation/pace.ts';
@@ -17,14 +19,18 @@ import type { SourceMessage } from './message-source.ts';
 const REASONS_TOLD_MAX = 5;
 /** All lanes get the same retry delay, so their retries are spread out. */
 const QUOTA_RETRIES_PER_SECOND = 100;
+/** Bounds of one request. With a rate, `perSecondMin` keeps the flow even. */
+export const BATCH = { countMax: 128, sizeBytesMax: 256 * KIB, perSecondMin: 100 } as const;
 
 export interface ManySends {
   readonly topic: string;
-  readonly messages: Iterable<SourceMessage> | AsyncIterable<SourceMessage>;
+  /** Each item has the messages that were read together. */
+  readonly messages: Iterable<readonly SourceMessage[]> | AsyncIterable<readonly SourceMessage[]>;
   readonly complete: (own: SourceMessage) => OutgoingMessage;
   /** null: unknown until the input ends. */
   readonly count: number | null;
   readonly inFlight: number;
+  readonly isBatched: boolean;
   /** null: unlimited. */
   readonly perSecond: number | null;
 }
@@ -49,16 +55,17 @@ export async function sendMany(invocation: Invocation, sends: ManySends): Promis
   let startedCount = 0;
   const startedAtMs = clock.monotonicMs();
   const progress = new Progress(stderr, clock, () => progressText(tally, sends.count, reasons));
-  const messages = asyncOf(sends.messages);
+  const batches = batchesOf(sends);
+  const send = (batch: readonly OutgoingMessage[]) => sender.send(batch, options);
   const sendSerially = async (): Promise<void> => {
     while (!signal.aborted) {
-      const { done, value: own } = await messages.next();
+      const { done, value: batch } = await batches.next();
       if (done === true) return;
-      await pace?.take(1);
-      startedCount++;
-      bodyBytes += own.body.length;
+      await pace?.take(batch.length);
+      startedCount += batch.length;
+      for (const { body } of batch) bodyBytes += body.length;
       const atMs = clock.monotonicMs();
-      await tallySend(sender.send(sends.complete(own), options), tally, reasons);
+      await tallySend(batch, send, tally, reasons);
       latencyUs.record(Math.max(1, Math.round((clock.monotonicMs() - atMs) * 1000)));
     }
   };
@@ -106,27 +113,56 @@ function quotaWaiter(invocation: Invocation): NonNullable<CallOptions['waitOut']
   };
 }
 
-/** The lanes share one async generator, which serialises concurrent calls of `next`. */
-async function* asyncOf<T>(items: Iterable<T> | AsyncIterable<T>): AsyncGenerator<T, void> {
-  yield* items;
+/**
+ * A batch goes to one queue, so its messages have one message group and priority. The lanes share this generator, which
+ * serialises concurrent calls of `next`.
+ */
+async function* batchesOf(sends: ManySends): AsyncGenerator<readonly OutgoingMessage[], void> {
+  const pacedMax = (sends.perSecond ?? Number.POSITIVE_INFINITY) / BATCH.perSecondMin;
+  const countMax = sends.isBatched ? Math.min(BATCH.countMax, pacedMax) : 1;
+  for await (const read of sends.messages) {
+    let [batch, batchBytes]: [OutgoingMessage[], number] = [[], 0];
+    for (const own of read) {
+      const message = sends.complete(own);
+      const sizeBytes = message.body.length + textsLengthOf(message);
+      const [{ messageGroup, priority } = message] = batch;
+      const isAlike = messageGroup === message.messageGroup && priority === message.priority;
+      if (batch.length > 0 && (!isAlike || batchBytes + sizeBytes > BATCH.sizeBytesMax)) {
+        yield batch;
+        [batch, batchBytes] = [[], 0];
+      }
+      batchBytes += sizeBytes;
+      if (batch.push(message) < countMax) continue;
+      yield batch;
+      [batch, batchBytes] = [[], 0];
+    }
+    if (batch.length > 0) yield batch;
+  }
 }
 
 /** Rejects on errors that every later message would hit too. */
 async function tallySend(
-  sending: Promise<SendReceipt>,
+  batch: readonly OutgoingMessage[],
+  send: (batch: readonly OutgoingMessage[]) => Promise<readonly SendReceipt[]>,
   tally: Tally,
   reasons: Map<string, number>,
 ): Promise<void> {
   try {
-    const { duplicate } = await sending;
-    tally.sentCount++;
-    if (duplicate) tally.duplicateCount++;
+    const receipts = await send(batch);
+    tally.sentCount += batch.length;
+    tally.duplicateCount += receipts.filter(({ duplicate }) => duplicate).length;
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
-    if (error.code === 'timeout') tally.unknownCount++;
-    else if (error.code === 'busy' || error.code === 'standbyBehind') tally.refusedCount++;
-    else throw error;
-    reasons.set(error.message, (reasons.get(error.message) ?? 0) + 1);
+    if (error.code === 'timeout') tally.unknownCount += batch.length;
+    else if (error.code === 'busy' || error.code === 'standbyBehind')
+      tally.refusedCount += batch.length;
+    else if (batch.length === 1) throw error;
+    else {
+      // One message refuses its batch. Those before it are stored, as if each had been sent alone.
+      for (const message of batch) await tallySend([message], send, tally, reasons);
+      return;
+    }
+    reasons.set(error.message, (reasons.get(error.message) ?? 0) + batch.length);
   }
 }
 

@@ -24,13 +24,15 @@ export async function previewSends(
   const checks = new SendChecks(invocation, topic);
   let [count, sizeBytes] = [0, 0];
   let previous: SourceMessage | null = null;
-  for await (const own of messages) {
-    signal.throwIfAborted();
-    count++;
-    sizeBytes += own.body.length;
-    // `--count` repeats one object.
-    if (own !== previous) await checks.add(complete(own));
-    previous = own;
+  for await (const read of messages) {
+    for (const own of read) {
+      signal.throwIfAborted();
+      count++;
+      sizeBytes += own.body.length;
+      // `--count` repeats one object.
+      if (own !== previous) await checks.add(complete(own));
+      previous = own;
+    }
   }
   await checks.flush();
   const facts = { topic, messageCount: String(count), sizeBytes: String(sizeBytes) };

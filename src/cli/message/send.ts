@@ -31,7 +31,7 @@ import {
   type SourceMessage,
   wholeOf,
 } from './message-source.ts';
-import { sendMany } from './send-many.ts';
+import { BATCH, sendMany } from './send-many.ts';
 import { previewSends } from './send-preview.ts';
 
 const COUNT_MAX = 100_000_000;
@@ -110,7 +110,7 @@ export function addSendCommand(program: Command, run: Run): Command {
     .option('--rate <n>', 'maximum messages per second', parseCount('--rate', 1, RATE_MAX))
     .option(
       '--in-flight <n>',
-      'concurrent sends (default: 64, in a message group 1)',
+      'concurrent sends (default: 64; in order, one batch at a time)',
       parseCount('--in-flight', 1, IN_FLIGHT_MAX),
     )
     .addOption(brokerGroupOption())
@@ -146,7 +146,8 @@ async function send(
   const complete = (own: SourceMessage) => messageOf(invocation, topic, own, options);
   const isOrdered = each !== undefined || files !== undefined || messageGroup !== undefined;
   const inFlight = options.inFlight ?? (isOrdered ? 1 : IN_FLIGHT_DEFAULT);
-  const many = { topic, complete, inFlight, perSecond: options.rate ?? null };
+  const isBatched = isOrdered && options.inFlight === undefined;
+  const many = { topic, complete, inFlight, isBatched, perSecond: options.rate ?? null };
   const sendAll = options.dryRun === true ? previewSends : sendMany;
   if (files !== undefined) {
     if (text !== undefined || count !== 1 || size !== undefined)
@@ -173,15 +174,16 @@ async function* fromFiles(
   reading: Reading,
   paths: readonly string[],
   each: Each | undefined,
-): AsyncGenerator<SourceMessage, void> {
+): AsyncGenerator<readonly SourceMessage[], void> {
   for (const path of paths) {
-    if (each === undefined) yield { body: await wholeOf(reading.input, path) };
+    if (each === undefined) yield [{ body: await wholeOf(reading.input, path) }];
     else yield* messagesOf(reading, path, each);
   }
 }
 
-function* repeated(own: SourceMessage, count: number): Generator<SourceMessage, void> {
-  for (let i = 0; i < count; i++) yield own;
+function* repeated(own: SourceMessage, count: number): Generator<readonly SourceMessage[], void> {
+  for (let left = count; left > 0; left -= BATCH.countMax)
+    yield Array(Math.min(left, BATCH.countMax)).fill(own);
 }
 
 function padded(given: Uint8Array, sizeBytes = given.length): Uint8Array {
@@ -234,8 +236,8 @@ async function sendOne(invocation: Invocation, message: OutgoingMessage): Promis
   const { clock, stderr } = environment;
   const startedAtMs = clock.monotonicMs();
   const waiting = new Progress(stderr, clock, () => 'waiting for an answer ...');
-  const sending = new ClusterSender(invocation).send(message, { signal });
-  const receipt = await sending.finally(() => waiting.stop());
+  const sending = new ClusterSender(invocation).send([message], { signal });
+  const receipt = (await sending.finally(() => waiting.stop()))[0]!; // one for each message
   const tookMs = clock.monotonicMs() - startedAtMs;
   invocation.print(
     output === 'json'
@@ -252,8 +254,8 @@ orders/2@7 is the place of a message: topic orders, queue 2, offset 7.
 Several broker groups share the messages, unless one is named. Ordered
 messages and those of a fixed topic go to the owner of their queue.
 
-The lines of a file are sent one after the other; --in-flight sends more of them
-at once, in any order. A JSON object is what \`consume -o json\` and
+The lines of a file are stored in their order, in batches; --in-flight sends
+them singly, in any order. A JSON object is what \`consume -o json\` and
 \`dlq export\` print: body or bodyBase64, tag, keys, properties,
 messageGroup, priority. It may also have onceKey, and the times onceSince and
 deliverAt.
