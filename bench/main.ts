@@ -6,6 +6,7 @@
 import { loadavg } from 'node:os';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { owning } from '../test/interop/helpers/owner.ts';
+import { measureFeatures } from './features/features.ts';
 import { printSection, writeSection } from './markdown.ts';
 import { Comparison, type Plan, STAGES } from './peers/comparison.ts';
 import { SYSTEM_NAMES, startSystems } from './peers/systems.ts';
@@ -28,7 +29,7 @@ const command = new Command('npm run bench --')
     listOf(SYSTEM_NAMES),
   )
   .option('--stages <stages>', `of ${STAGES}`, listOf(STAGES))
-  .option('--rounds <count>', 'measured rounds', count, 11)
+  .option('--rounds <count>', 'measured rounds (default: 11, or 3 with --features)', count)
   .option(
     '--seconds <seconds>',
     'the length of a round (default: 2, or 4 with --scaling)',
@@ -44,30 +45,48 @@ const command = new Command('npm run bench --')
       .argParser(listOf(SCALING_WORKS))
       .conflicts(['only', 'stages', 'rate']),
   )
+  .addOption(
+    new Option(
+      '--features [text]',
+      'time each feature instead, or those whose row has this text',
+    ).conflicts(['only', 'stages', 'rate', 'scaling']),
+  )
   .parse();
 const options = command.opts<{
   write?: true;
   only?: (typeof SYSTEM_NAMES)[number][];
   stages?: (typeof STAGES)[number][];
   scaling?: true | ScalingWork[];
-  rounds: number;
+  features?: true | string;
+  rounds?: number;
   seconds?: number;
   warmUp: number;
   rate: number;
 }>();
-if (options.write && [options.only, options.stages, options.scaling].some(Array.isArray))
+const parts = [options.only, options.stages, options.scaling, options.features];
+if (options.write && parts.some((part) => part !== undefined && part !== true))
   command.error('error: --write needs a whole run, without a list of systems, stages or works');
 
 progress(`load average ${loadavg()[0]?.toFixed(2)}`);
 // Under a quota, one garbage collection can take a second.
 const defaultSeconds = options.scaling === undefined ? 2 : 4;
 const rounds = {
-  roundCount: options.rounds,
+  roundCount: options.rounds ?? (options.features === undefined ? 11 : 3),
   seconds: options.seconds ?? defaultSeconds,
   warmUpCount: options.warmUp,
 };
-if (options.scaling === undefined) await compare({ ...rounds, pacedPerSecond: options.rate });
+if (options.features !== undefined)
+  await timeFeatures(options.features === true ? '' : options.features);
+else if (options.scaling === undefined) await compare({ ...rounds, pacedPerSecond: options.rate });
 else await scale({ ...rounds, works: options.scaling === true ? SCALING_WORKS : options.scaling });
+
+function timeFeatures(only: string): Promise<void> {
+  return owning(async (owner) => {
+    const section = await measureFeatures(owner, { ...rounds, only });
+    printSection(section);
+    if (options.write) writeSection(section);
+  }, RUN_TIMEOUT_MS);
+}
 
 function scale(plan: ScalingPlan): Promise<void> {
   return owning(async (owner) => {
