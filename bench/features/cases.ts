@@ -74,7 +74,10 @@ function sends(
 ) {
   return vias.map(
     (via): Case => ({
-      ...{ name, via, size, work: 'send' },
+      name,
+      via,
+      size,
+      work: 'send',
       prepare: async (scene, size) => {
         const topic = await scene.topic(more.topicFlags);
         return async () => {
@@ -104,7 +107,10 @@ function receives(
 ) {
   return vias.map(
     (via): Case => ({
-      ...{ name, via, size, work: 'receive' },
+      name,
+      via,
+      size,
+      work: 'receive',
       prepare: async (scene, size) => {
         const topic = await scene.topic();
         const count = more.count?.(size) ?? (via === 'classic' ? PULLED_COUNT : COUNT);
@@ -214,7 +220,8 @@ const RECEIVES: readonly Case[] = [
     reading: (count) => ({ liteTopics: range(count).map((at) => `session-${at}`) }),
   }),
   ...receives('a tag that one of N has', 10, ALL, (count, at) => ({ tag: `t${at % count}` }), {
-    ...{ oneOf: count, reading: () => ({ tag: 't0' }) },
+    oneOf: count,
+    reading: () => ({ tag: 't0' }),
   }),
   ...receives(
     'SQL that one of N passes',
@@ -222,11 +229,13 @@ const RECEIVES: readonly Case[] = [
     ALL,
     (count, at) => ({ properties: { amount: `${at % count}` } }),
     {
-      ...{ oneOf: count, reading: () => ({ sql: 'amount < 1' }) },
+      oneOf: count,
+      reading: () => ({ sql: 'amount < 1' }),
     },
   ),
   ...receives('N messages that each fail once', 2_000, PROTOCOLS, plain, {
-    ...{ count, reading: () => ({ failsOnce: true }) },
+    count,
+    reading: () => ({ failsOnce: true }),
   }),
   ...receives('N consumer groups', 3, PROTOCOLS, plain, { count: () => 1_500, groupCount: count }),
 ];

@@ -179,7 +179,11 @@ function wireMessageOf(sent: Sent): object {
     body: isCompressed ? gzipped(body) : body,
     userProperties: sent.properties,
     systemProperties: {
-      ...{ keys, liteTopic, messageGroup, priority, tag },
+      keys,
+      liteTopic,
+      messageGroup,
+      priority,
+      tag,
       messageId: newId(),
       messageType: types.find(([value]) => value !== undefined)?.[1] ?? MESSAGE_TYPE.normal,
       bodyEncoding: isCompressed ? 2 : 1,
@@ -242,8 +246,14 @@ export class ClassicPort implements Port {
     const pullFrom = async (name: string, queueId: number) => {
       for (let queueOffset = '0'; leftCount > 0; ) {
         const pulled = await client.request(REQUEST.pullMessage, {
-          ...{ consumerGroup: group, topic: name, queueId, queueOffset, commitOffset: queueOffset },
-          ...{ maxMsgNums: BATCH_SIZE, suspendTimeoutMillis: WAIT_MS, subVersion: 0 },
+          consumerGroup: group,
+          topic: name,
+          queueId,
+          queueOffset,
+          commitOffset: queueOffset,
+          maxMsgNums: BATCH_SIZE,
+          suspendTimeoutMillis: WAIT_MS,
+          subVersion: 0,
           sysFlag: PULL_FLAG.suspend | PULL_FLAG.commitOffset,
           expressionType: name === topic ? filter.expressionType : 'TAG',
         });

@@ -94,7 +94,10 @@ async function listed(history: SurvivingHistory) {
     : undefined;
   let ids = '';
   await listLoss(branch, {
-    ...{ disk, signal, last, scratch: new MemoryKvStore() },
+    disk,
+    signal,
+    last,
+    scratch: new MemoryKvStore(),
     onItem: async (item) => {
       if (item.kind !== 'message' || item.found.message.topic !== 'a') return;
       ids += item.isConsumed === true ? '-' : messageIdOf(item.found.message);
