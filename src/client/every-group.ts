@@ -78,7 +78,9 @@ export async function partsOf<Part>(
   throw absence;
 }
 
-function failureOf(brokerGroup: string, { code, message, reason }: BrokerError): BrokerError {
+function failureOf(brokerGroup: string, error: BrokerError): BrokerError {
+  const { code, message, reason } = error;
+  if (reason?.code === 'groupSilent' && reason.values['brokerGroup'] === brokerGroup) return error;
   return new BrokerError(code, `Broker group ${brokerGroup}: ${message}`, {
     reason: reason && { ...reason, values: { ...reason.values, fromGroup: brokerGroup } },
   });

@@ -49,6 +49,12 @@ export function useAct(): Act {
   };
 }
 
+/** Why the session cannot make changes. */
+export function ReadOnly(): VNode {
+  const { account, common } = useWords();
+  return <span>{useSession()?.hasAccessControl ? account.readOnly : common.lookOnly}</span>;
+}
+
 function ActError({ act }: { readonly act: Act }): VNode {
   return <div role="alert">{act.error !== null && <p class="notice bad">{act.error}</p>}</div>;
 }

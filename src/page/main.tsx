@@ -2,6 +2,7 @@
 
 import { render, type VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
+import { ReadOnly } from './act.tsx';
 import type { Session } from './api.ts';
 import { SESSION_CHANGED, useAnswer } from './ask.ts';
 import { plainText } from './format.ts';
@@ -152,15 +153,13 @@ function Side({
 }
 
 function Foot({ session }: { readonly session: Session | null }): VNode {
-  const { account, common } = useWords();
+  const { common } = useWords();
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   return (
     <footer>
       {session !== null && <span>{common.seenFrom(session.nodeId, session.version)}</span>}
       <span>{common.timesOf(timeZone)}</span>
-      {session !== null && session.token === null && (
-        <span>{session.hasAccessControl ? account.readOnly : common.lookOnly}</span>
-      )}
+      {session?.token === null && <ReadOnly />}
     </footer>
   );
 }

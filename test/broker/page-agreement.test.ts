@@ -31,6 +31,7 @@ function checksOnPage(cluster: SharedMachines) {
     })),
   }));
   const sources = {
+    cluster: { groups: groups.map(({ group }) => group) },
     status: async () => ({ groups, nameServers: [] }),
     administer: async (group: string, request: AdminRequest) =>
       cluster.answer({ options: NO_OPTIONS, request }, cluster.of(group)[0]!),
@@ -115,10 +116,10 @@ test('the page names the message that blocks a consumer group', async (t) => {
   });
 });
 
-test('a reset shows as a skip for a message in flight or waiting, and not for a consumed one', async (t) => {
+test('a reset shows as a skip for each unfinished message, and not for a consumed one', async (t) => {
   const { broker } = await openPage(t);
-  for (const messageId of ['done', 'flying', 'waiting']) {
-    await broker.send({ messageId });
+  for (const messageId of ['done', 'flying', 'blocked', 'waiting']) {
+    await broker.send({ messageId, messageGroup: 'a' });
     const got = messageId === 'waiting' ? [] : await broker.receive();
     if (messageId === 'done') await broker.ack(...got.map(({ handle }) => handle));
   }
@@ -127,7 +128,7 @@ test('a reset shows as a skip for a message in flight or waiting, and not for a 
     await broker.serve({ kind: 'resetOffset', ...reset, to: { kind: 'latest' } }, 'offsetReset');
   const skipCountOf = async (id: string) =>
     (await runAt(broker, 'message', 'trace', id)).stdout.split('skipped by a reset').length - 1;
-  for (const [id, count] of Object.entries({ done: 0, flying: 1, waiting: 1 }))
+  for (const [id, count] of Object.entries({ done: 0, flying: 1, blocked: 1, waiting: 1 }))
     equal(await skipCountOf(id), count, id);
 });
 

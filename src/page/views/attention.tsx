@@ -70,12 +70,15 @@ function counted(count: number, textOf: (count: number) => string, href: string)
 }
 
 function findingItems(findings: readonly Finding[], words: Words): readonly Item[] {
-  const { codes, common } = words;
+  const { codes, common, operations } = words;
   const items = findings
     .filter(({ id }) => !OF_MESSAGES.includes(id))
-    .map(({ id, observed: message, observedReason: reason, subject }) => {
+    .map(({ id, observed: message, observedReason: reason, subject, verdict }) => {
       const title = [codes.checks[id] ?? id, ...(subject === null ? [] : [subject])].join(' · ');
-      const text = common.labelled(title, failureText({ message, reason }, words));
+      const text = common.labelled(
+        `${operations.verdicts[verdict]} (${title})`,
+        failureText({ message, reason }, words),
+      );
       return { text, href: linkTo('operations') };
     });
   return [

@@ -25,7 +25,8 @@ function verdictOf(group: BrokerGroupView, { safety, sites }: Words): Verdict {
   if (group.sites?.isStalled)
     return { tone: 'bad', sentence: sites.stalled, why: sites.stalledWhy };
   if (leader === null || (survives !== null && survives < 0)) {
-    const why = safety.leaderlessWhy(needed, voters.length);
+    const why =
+      voters.length === 0 ? safety.unregisteredWhy : safety.leaderlessWhy(needed, voters.length);
     return { tone: 'bad', sentence: safety.leaderless, why };
   }
   if (group.nodes.some(({ nodeId, state }) => nodeId === leader && state === 'disk full')) {

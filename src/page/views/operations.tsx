@@ -4,7 +4,7 @@ import { useState } from 'preact/hooks';
 import { NodeId } from '../../base/units.ts';
 import type { AdminChange } from '../../protocol/admin/admin.ts';
 import type { AdminEvent } from '../../protocol/admin/admin-report.ts';
-import { useAct } from '../act.tsx';
+import { ReadOnly, useAct } from '../act.tsx';
 import type { Operations as Answer, Overview } from '../api.ts';
 import { useAnswer } from '../ask.ts';
 import { useWords } from '../language.ts';
@@ -111,7 +111,7 @@ function ChangeForm({
   readonly flags: string;
   readonly onChanged: () => void;
 }) {
-  const { common, operations } = useWords();
+  const { operations } = useWords();
   const { mayChange } = useAct();
   const { group, members } = answer;
   const nodes = members.members.map(({ nodeId }) => nodeId);
@@ -129,7 +129,7 @@ function ChangeForm({
   return (
     <section class="card">
       <h2>{operations.changes}</h2>
-      <p class="quiet">{mayChange ? operations.changesIntro : common.lookOnly}</p>
+      <p class="quiet">{mayChange ? operations.changesIntro : <ReadOnly />}</p>
       {mayChange && (
         <form class="finder" onSubmit={submit}>
           <label>

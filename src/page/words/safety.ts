@@ -31,6 +31,8 @@ export const safetyEn = {
     leaderless: 'No leader: nothing can be sent or received',
     leaderlessWhy: (needed: number, voters: number) =>
       `${needed} of ${voters} voters must reach each other. Acknowledged messages are kept. Start the stopped nodes or repair the network.`,
+    unregisteredWhy:
+      'None of its nodes is registered at the name servers. Start them, or repair the network.',
     unsure: 'Fault tolerance is unknown',
     unsureWhy: 'The leader has not reported it yet. An election may have just ended.',
     leads: (node: string, term: number) => `${node} leads in term ${term}`,
@@ -98,7 +100,7 @@ export const safetyEn = {
     archive: 'Archive:',
     paused: 'Paused since the restore, until mq-raft resume:',
     attention: 'Needs attention',
-    unchecked: 'No result of the checks yet',
+    unchecked: 'The result of the checks is unknown',
     checked: (failed: number, warned: number): string =>
       [
         ...(failed > 0 ? [`${plural(failed, 'check')} failed`] : []),
@@ -146,6 +148,7 @@ export const safetyZh: typeof safetyEn = {
     leaderless: '没有 Leader：无法收发消息',
     leaderlessWhy: (needed, voters) =>
       `${voters} 个投票成员中至少要有 ${needed} 个能互相通信。已确认的消息仍然保留。请启动离线的节点，或修复它们之间的网络。`,
+    unregisteredWhy: '它没有任何节点在 NameServer 上注册。请启动这些节点，或修复网络。',
     unsure: 'Leader 尚未说明可以承受多少故障',
     unsureWhy: '它可能刚刚当选。',
     leads: (node, term) => `${node} 是任期 ${term} 的 Leader`,
@@ -213,7 +216,7 @@ export const safetyZh: typeof safetyEn = {
     archive: '归档：',
     paused: '自恢复以来一直暂停，直到执行 mq-raft resume：',
     attention: '需要关注',
-    unchecked: '还没有检查结果',
+    unchecked: '检查结果未知',
     checked: (failed, warned) =>
       [
         ...(failed > 0 ? [`${number(failed)} 项检查未通过`] : []),

@@ -3,7 +3,7 @@
 export const usersEn = {
   intro: 'A user is an access key for clients. A normal user may do only what its rules allow.',
   off: 'Access control is off, so no rule is enforced. Set access-mode to enforce them.',
-  hidden: 'Users are shown to super users, and on the broker’s machine.',
+  hidden: 'Users are shown only to those who may make changes.',
   none: 'No users yet.',
   user: 'User',
   kind: 'Type',
@@ -70,7 +70,7 @@ export const usersEn = {
 export const usersZh: typeof usersEn = {
   intro: '用户即客户端的 AccessKey。普通用户只能执行规则允许的操作。',
   off: '访问控制未开启，规则不会生效。设置 access-mode 后才会强制执行。',
-  hidden: '只有超级用户，或在 Broker 所在的机器上，才能查看用户。',
+  hidden: '只有具备变更权限才能查看用户。',
   none: '还没有用户。',
   user: '用户',
   kind: '类型',

@@ -139,9 +139,10 @@ export class CommandEvents {
     const { cause, group, isSkipping, keepsLater, queueOffset } = command;
     const isPast = queueOffset > copy.queueOffset;
     if (!isPast && keepsLater === true) return null;
-    // The group passed a message in flight when it was delivered, so a reset can skip it without a change of sides.
+    // The group is past a message that is in flight or blocked, so a reset can skip it without a change of sides.
     const isDropped = isSkipping === true && isPast && 'client' in this.#holder(copy, group);
-    if (!this.#move(copy, group, isPast, isDropped ? '' : undefined) && !isDropped) return null;
+    const isFinished = isDropped || (isPast && cause === undefined);
+    if (!this.#move(copy, group, isPast, isFinished ? '' : undefined) && !isDropped) return null;
     if (!isPast) return { event: 'rewound', group };
     return { event: 'passed', group, ...(cause === 'reset' && { detail: 'reset' }) };
   }
@@ -156,7 +157,10 @@ export class CommandEvents {
       return { event: attempt === 1 ? 'delivered' : 'retried', group, client, attempt, untilMs };
     }
     const isCopy = ({ queueOffset }: { queueOffset: number }) => queueOffset === copy.queueOffset;
-    if (queue.unwanted?.some(isCopy)) return { event: 'filtered', group, client };
+    if (queue.unwanted?.some(isCopy)) {
+      this.#move(copy, group, true, '');
+      return { event: 'filtered', group, client };
+    }
     if (queue.nextOffset <= copy.queueOffset) return null;
     const isPassedNow = queue.nextOffset - queue.passedCount <= copy.queueOffset;
     if (!this.#move(copy, group, true) && !isPassedNow) return null;
@@ -168,10 +172,16 @@ export class CommandEvents {
     // The order key of a purged message is unknown, and a group passes it without any filter.
     if (ownKey === null && (!isPassedNow || waiting.length > 0)) return null;
     const isBlocked = waiting.some(({ orderKey }) => orderKey === ownKey);
+    if (isBlocked) this.#move(copy, group, true, client);
     return isBlocked ? { event: 'blocked', group } : { event: 'filtered', group, client };
   }
 
-  /** Notes on which side of the copy the group is. @returns whether it is known to have changed sides */
+  /**
+   * Notes on which side of the copy the group is.
+   *
+   * @param holder the client whose poll has left the copy unfinished; empty once it is finished
+   * @returns whether the group is known to have changed sides
+   */
   #move(
     { physicalOffset: copy }: StoredMessage,
     group: string,

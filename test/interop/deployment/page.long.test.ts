@@ -183,10 +183,67 @@ async function showSuspects({ cluster, open, page }: Shop, owner: Owner): Promis
   await page.getByText('2, held by a consumer when it crashed').waitFor();
 }
 
+async function showBlocker({ open, page }: Shop): Promise<void> {
+  await open('groups/billing');
+  await page
+    .getByRole('button', { name: /^orders\/\d+@\d+$/ })
+    .first()
+    .click();
+  await page.getByRole('dialog').getByText('billing: not delivered yet').waitFor();
+  await page.keyboard.press('Escape');
+}
+
+async function endSubscription({ open, page }: Shop): Promise<void> {
+  await open('groups/bookkeeping');
+  await page.getByRole('button', { name: 'End a subscription' }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByRole('button', { name: 'Show the plan' }).click();
+  await dialog.getByText('will never get: 60').waitFor();
+  await dialog.getByLabel('Type payments').fill('payments');
+  await page.keyboard.press('Enter');
+  await page.getByText('no offsets in any topic').waitFor();
+}
+
+async function searchOneDay({ open, page }: Shop): Promise<void> {
+  await open('messages?topic=orders&key=order-10000');
+  const day =
+    (await page.locator('tbody tr').first().textContent())?.match(/\d{4}-\d\d-\d\d/)?.[0] ?? '';
+  for (const label of ['Start time', 'End time']) await page.getByLabel(label).fill(day);
+  await page.keyboard.press('Enter');
+  await page.waitForURL(/to=\d/);
+  await page.getByText(/^1 m\w+.*The search is complete/).waitFor();
+  equal(await page.getByLabel('End time').inputValue(), day);
+}
+
+async function selectOnOnePage({ open, page }: Shop): Promise<void> {
+  await open('letters/mailing');
+  await page.getByRole('button', { name: /^Select all/ }).click();
+  await page.getByRole('button', { name: 'Replay 7 messages' }).waitFor();
+  await open('letters/mailing?before=2');
+  await page.getByRole('button', { name: 'Replay', exact: true, disabled: true }).waitFor();
+  await page.getByRole('button', { name: 'Newest' }).click();
+  await page.locator('article').nth(6).waitFor();
+  equal(await page.locator('input:checked').count(), 0);
+}
+
 async function decide({ open, page }: Shop): Promise<void> {
   await open('waiting');
+  await page.route(
+    '**/api/decide',
+    (route) => route.fulfill({ status: 400, json: { error: 'Not now' } }),
+    { times: 1 },
+  );
+  await page
+    .getByRole('row', { name: /refund-2/ })
+    .getByRole('button', { name: /Deliver/ })
+    .click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Deliver' }).click();
+  await page.getByText('Not now').waitFor();
+  await page.getByRole('button', { name: 'Cancel' }).click();
   const row = page.getByRole('row', { name: /refund-1/ });
   await row.getByRole('button', { name: /Deliver/ }).click();
+  await page.getByRole('dialog').getByText('"refund"').waitFor();
+  equal(await page.getByText('Not now').count(), 0);
   await page.getByRole('dialog').getByRole('button', { name: 'Deliver' }).click();
   await row.waitFor({ state: 'detached' });
   await open('messages?id=refund-1');
@@ -213,14 +270,23 @@ async function loseNodes({ cluster, open, page }: Shop): Promise<void> {
   await open('safety');
   const sentence = page.locator('.sentence');
   await sentence.getByText('Survives one more failure').waitFor();
+  await cluster.kill('namesrv');
+  await page
+    .locator('.verdicts.bad')
+    .getByText(/checks? failed/)
+    .waitFor();
+  await page.locator('.attention').getByText('no name server answers').waitFor();
   await cluster.kill('n3');
   await sentence.getByText('The next failure stops this broker group').waitFor();
-  await page.locator('.attention').getByText('Node n3 of broker-a: unreachable').waitFor();
+  await page.locator('.attention').getByText('Failed (Members · n3)').waitFor();
   await cluster.kill('n2');
   await sentence.getByText('No leader: nothing can be sent or received').waitFor();
   await page.getByRole('button', { name: '中文' }).click();
   await sentence.getByText('没有 Leader').waitFor();
   equal(await page.locator('html').getAttribute('lang'), 'zh-CN');
+  await cluster.kill('n1');
+  const offered = page.getByRole('alert').getByRole('link', { name: 'n2' });
+  equal(await offered.getAttribute('href'), `//${cluster.node('n2').http}/#/safety`);
 }
 
 /** It ends the session, and the new secret must stay on the screen all the same. */
@@ -308,10 +374,14 @@ suite('the page', { timeout: 500_000, skip: path === null ? 'no chromium' : fals
       const shop = await aShop(owner);
       await checkViews(shop);
       await checkForeignText(shop);
+      await showBlocker(shop);
+      await searchOneDay(shop);
+      await selectOnOnePage(shop);
       await replayByKeyboard(shop);
       await resetOffset(shop);
       await pauseAndResume(shop);
       await showSuspects(shop, owner);
+      await endSubscription(shop);
       await decide(shop);
       await transfer(shop);
       await loseNodes(shop);

@@ -72,7 +72,12 @@ export async function checksOf(sources: PageSources, seen: Seen): Promise<Checks
       if (!(error instanceof AdminError)) throw error;
     }
   });
-  const { findings } = judgeCluster(seen, reports);
+  // Without a name server, the status has only this node's broker group.
+  const unseen = sources.cluster.groups
+    .filter((name) => seen.status.groups.every(({ group }) => group !== name))
+    .map((group) => ({ cluster: '', group, leader: null, nodes: [] }));
+  const status = { ...seen.status, groups: [...seen.status.groups, ...unseen] };
+  const { findings } = judgeCluster({ ...seen, status }, reports);
   const having = (wanted: string) => findings.filter(({ verdict }) => verdict === wanted);
   return { count: findings.length, open: [...having('failed'), ...having('warning')] };
 }
