@@ -1,12 +1,11 @@
 /** Fields that take amounts as the command line does. The browser does not submit a form while one cannot be read. */
 import type { VNode } from 'preact';
-import { exactDurationText, parseDuration, parseNumber, parseSize } from '../base/quantities.ts';
+import { exactDurationText, parseNumber, parsePeriod, parseSize } from '../base/quantities.ts';
 import { TextField, type TextProps } from './fields.tsx';
 import { useWords } from './language.ts';
 
 const PARSERS = {
-  /** A number without a unit is ambiguous, except for 0. */
-  duration: (text: string) => (text.trim() === '0' ? 0 : parseDuration(text, Number.NaN)),
+  duration: parsePeriod,
   count: (text: string) => parseNumber(withoutRate(text)) || null,
   size: (text: string) => parseSize(withoutRate(text)) || null,
 };

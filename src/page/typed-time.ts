@@ -1,5 +1,5 @@
 /** Times as users type them: the forms of the command line, but in the browser's time zone unless they name one. */
-import { parseDuration, parseTime } from '../base/quantities.ts';
+import { parseAge, parseTime } from '../base/quantities.ts';
 import { restOfNamedMs } from '../base/range-end.ts';
 
 /**
@@ -10,7 +10,7 @@ import { restOfNamedMs } from '../base/range-end.ts';
 export function typedTimeMs(text: string, nowMs: number, isEnd = false): number | null {
   const firstMs = parseTime(text);
   if (firstMs === null) {
-    const ageMs = parseDuration(text.replace(/\s+ago\s*$/i, ''), Number.NaN);
+    const ageMs = parseAge(text);
     return ageMs === null ? null : Math.max(0, nowMs - ageMs);
   }
   const utcMs = firstMs + (isEnd ? restOfNamedMs(text) : 0);

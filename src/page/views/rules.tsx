@@ -1,6 +1,8 @@
 /** The rules of a user. */
+
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { splitList } from '../../base/split-list.ts';
 import type { UserDescription } from '../../protocol/broker-api.ts';
 import type { AccessRuleDescription as Rule } from '../../protocol/requests/access.ts';
 import {
@@ -9,7 +11,7 @@ import {
   type Action as Right,
 } from '../../protocol/security/access.ts';
 import { Action, Confirmation, useAct } from '../act.tsx';
-import { CheckField, ChoiceField, TextField, wordsIn } from '../fields.tsx';
+import { CheckField, ChoiceField, TextField } from '../fields.tsx';
 import { useWords } from '../language.ts';
 import { type Column, Foreign, Mark, Table } from '../parts.tsx';
 import type { Words } from '../words.ts';
@@ -96,7 +98,7 @@ function AddRule({ onClose, user }: Form): VNode {
   const add = async (): Promise<void> => {
     const pattern = resource === 'cluster' ? '*' : name.trim();
     const rule = { resource, pattern, actions, isDenied: effect === 'deny' };
-    const order = { user: user.user, ...rule, sources: wordsIn(sources) };
+    const order = { user: user.user, ...rule, sources: splitList(sources) };
     if ((await act.make('ruleAdd', order)) !== null) onClose();
   };
   const toggle = (action: Right) => (isOn: boolean) =>
