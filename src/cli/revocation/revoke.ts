@@ -1,5 +1,6 @@
 /** `mq-raft cert revoke|list`: the cluster's list of revoked certificates. */
 
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { partsOf } from '../../client/every-group.ts';
 import { fingerprintOf, nameOf } from '../../io/certificate-chain.ts';
@@ -26,7 +27,7 @@ interface Named {
 }
 
 const updateCopies: UpdateCopies = async ({ environment }, { trustPath }) =>
-  ProductionDirectory.around(trustPath, environment)?.updateCopies();
+  ProductionDirectory.around(resolve(trustPath), environment)?.updateCopies();
 
 const revoke: Verb = {
   name: 'revoke',
