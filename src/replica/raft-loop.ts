@@ -29,6 +29,7 @@ import type { CommittedEntry, RecordResult } from '../store/state/derived-state.
 import { ApplyLoop } from './apply-loop.ts';
 import { Building } from './building.ts';
 import { CatchUpPace, urgencyOf } from './catch-up-pace.ts';
+import { CommitNotices, isCommitNotice } from './commit-notices.ts';
 import { CopyGuard } from './copy-guard.ts';
 import { EntrySender } from './entry-sender.ts';
 import { LOG_WRITES_PENDING_MAX } from './limits.ts';
@@ -98,6 +99,7 @@ export class RaftLoop {
   readonly #pace: CatchUpPace;
   readonly #applyLoop: ApplyLoop;
   readonly #promises: PeerPromises;
+  readonly #notices: CommitNotices;
   #inbox: CycleInput[] = [];
   #inCycle = false;
   /** Set when queued proposals may be packed in the next cycle. */
@@ -160,11 +162,9 @@ export class RaftLoop {
       onUnreachable: (peer) => this.feed({ kind: 'peerUnreachable', peer }),
       onOldRead: (peer, entries) => this.feed({ kind: 'entriesRead', peer, entries }),
     });
-    this.#promises = new PeerPromises({
-      core,
-      log,
-      storeOf: (peer) => transport.linkOf(peer).storeUuid,
-    });
+    this.#notices = new CommitNotices(core, (to, message) => this.#sender.send(to, message));
+    const storeOf = (peer: NodeId) => transport.linkOf(peer).storeUuid;
+    this.#promises = new PeerPromises({ core, log, storeOf });
     this.#applyLoop = new ApplyLoop({
       log,
       state,
@@ -278,7 +278,10 @@ export class RaftLoop {
     }
     for (const effect of effects) this.#run(effect, bytes);
     this.copyGuard.afterStep();
+    if (input.kind === 'receive' && isCommitNotice(input.message))
+      this.#options.replica.log.saveCommitIndex();
     if (input.kind !== 'tick') return;
+    this.#notices.onTick();
     this.#lastIndexAtTick = this.#core.lastIndex;
     this.#applyLoop.release();
     this.building.onTick();
@@ -293,6 +296,7 @@ export class RaftLoop {
         this.#sender.send(effect.to, this.building.marked(effect.message));
         return;
       case 'apply':
+        this.#notices.onCommit();
         this.#applyLoop.extendTo(effect.to, received);
         replica.log.noteCommitIndex(effect.to);
         this.#rebuilder?.commitTo(effect.to);
@@ -381,6 +385,7 @@ export class RaftLoop {
       core,
       clock,
       rebuilder,
+      stranding: this.stranding,
       onEvent,
       linkOf: (peer) => transport.linkOf(peer),
       feed: (input) => this.feed(input),

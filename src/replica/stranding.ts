@@ -5,6 +5,7 @@
  * The node then ignores all messages, also after a restart, so that neither a cut nor a snapshot changes its log. The leader
  * learns of it from its health report.
  */
+import { LogIndex, Term } from '../base/units.ts';
 import type { EntryId } from '../raft/entry.ts';
 import { incarnationOf } from '../raft/incarnation.ts';
 import type { Message } from '../raft/messages.ts';
@@ -17,6 +18,11 @@ export interface StrandingNote {
 }
 
 type Core = Pick<RaftCore, 'commitIndex' | 'term' | 'termAt'>;
+
+/** Whether no log can have both entries, because terms never fall along a log. */
+export function contradicts(a: EntryId, b: EntryId): boolean {
+  return a.term < b.term ? a.index >= b.index : a.term > b.term && a.index <= b.index;
+}
 
 export class Stranding {
   readonly #core: Core;
@@ -34,31 +40,39 @@ export class Stranding {
   }
 
   admits(message: Message): boolean {
-    if (message.kind === 'installSnapshot') this.#compare(message, message.snapshot.last);
+    if (message.kind === 'installSnapshot') this.#compare(message.term, message.snapshot.last);
     if (message.kind === 'appendRequest') {
-      this.#compare(message, message.prev);
-      for (const entry of message.entries) this.#compare(message, entry);
+      this.#compare(message.term, message.prev);
+      for (const entry of message.entries) this.#compare(message.term, entry);
     }
+    return !this.#isStranded;
+  }
+
+  /** @param entries of the log of the leader of `term`, which offers a snapshot in their place */
+  admitsOffer(term: Term, entries: readonly EntryId[]): boolean {
+    for (const entry of entries) this.#compare(term, entry);
     return !this.#isStranded;
   }
 
   /** The leader's entry `prev` has our term and other contents: after a rollback, a term can have two leaders. */
   onChainBroken(message: Message, prev: EntryId): void {
-    if (prev.index <= this.#core.commitIndex) this.#strand(message);
+    if (prev.index <= this.#core.commitIndex) this.#strand(message.term);
   }
 
-  #compare(message: Message, { index, term }: EntryId): void {
+  #compare(leaderTerm: Term, theirs: EntryId): void {
     const core = this.#core;
-    if (index > core.commitIndex) return;
-    const ours = core.termAt(index);
-    // Terms never fall along a log.
-    const isOther =
-      ours === 'compacted' ? term > Number(core.termAt(core.commitIndex)) : ours !== term;
-    if (isOther) this.#strand(message);
+    const index = LogIndex(Math.min(theirs.index, core.commitIndex));
+    const term = core.termAt(index);
+    // In place of a compacted entry, the last committed one is compared.
+    const ours =
+      typeof term === 'number'
+        ? { index, term }
+        : { index: core.commitIndex, term: Term(Number(core.termAt(core.commitIndex))) };
+    if (contradicts(theirs, ours)) this.#strand(leaderTerm);
   }
 
   /** A deposed leader proves nothing, and a later incarnation has its own rules (raft/fail-over.ts). */
-  #strand({ term }: Message): void {
+  #strand(term: Term): void {
     const own = this.#core.term;
     if (this.#isStranded || term < own || incarnationOf(term) !== incarnationOf(own)) return;
     this.#isStranded = true;

@@ -24,10 +24,13 @@ export function keptCountOf({ replica }: Fixture): number {
   return replica.applied.length;
 }
 
+/** @param step 0: a disk was rolled back, and the incarnation stays */
 export async function failOver(main: Fixture, keptCount: number, step = 1): Promise<Fixture> {
   const clock = new ManualClock();
   clock.advance(main.clock.monotonicMs());
-  const term = Term(firstTermOf(incarnationOf(main.replica.term()) + step) + 1);
+  const term = Term(
+    Math.max(firstTermOf(incarnationOf(main.replica.term()) + step), main.replica.term()) + 1,
+  );
   const entries = main.replica.applied.slice(0, keptCount);
   main.broker.close();
   const survivor = await openBroker({ ...NAMES, clock, survives: { entries, term } });

@@ -340,6 +340,9 @@ export class MemoryCommitLog implements CommitLog {
     if (!this.#dead) this.#store.commitIndex = index;
   }
 
+  /** The store has every index that was noted. */
+  saveCommitIndex(): void {}
+
   /** The process is gone; what was not durable never happened. */
   kill(): void {
     this.#dead = true;

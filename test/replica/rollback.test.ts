@@ -344,3 +344,37 @@ test('a node whose committed entries the group lacks after a rollback keeps its 
   assert.deepEqual(imageOf(group, holder).entries, entries);
   await group.stopAll();
 });
+
+/** A follower is down. The other one has the last entry, and is killed with the leader, which returns without it. */
+async function afterLostLastEntry(isAcknowledged: boolean) {
+  const { group, followers } = await startedGroup();
+  const [behind, holder] = followers as [NodeId, NodeId];
+  const leader = await group.leader();
+  const image = imageOf(group, leader.nodeId);
+  await group.kill(behind);
+  await group.pass(200);
+  leader.log.holding = !isAcknowledged;
+  void leader.replica.propose(messageProposal(0, { count: 50 }));
+  await group.settle();
+  assert.equal(nextOffset(leader), isAcknowledged ? 50 : 0);
+  assert.equal(imageOf(group, holder).entries.length, image.entries.length + 1);
+  await group.kill(holder);
+  await restore(group, leader.nodeId, image);
+  await group.start(behind);
+  await send(group);
+  return { group, returned: await group.start(holder) };
+}
+
+test('a node that is killed right after the only lost entry was acknowledged keeps it', async () => {
+  const { group, returned } = await afterLostLastEntry(true);
+  await group.pass(2_000);
+  assert.equal(returned.replica.status().isStranded, true);
+  await group.stopAll();
+});
+
+test('an entry that a power cut took from its leader before it was committed is cut quietly', async () => {
+  const { group, returned } = await afterLostLastEntry(false);
+  await group.until('it follows', () => nextOffset(returned) === 1);
+  assert.equal(returned.replica.status().isStranded, undefined);
+  await group.stopAll();
+});

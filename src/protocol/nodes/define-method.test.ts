@@ -44,12 +44,19 @@ const fileValue = { ...applied, logStart: { index: 60, offset: 8192 }, sha256: '
 const headerCrc = 0xfedc_ba98;
 const offers: Sample[] = [
   [
-    { caller, term: 6, snapshot: file, base: { desc, headerCrc } },
+    {
+      caller,
+      term: 6,
+      snapshot: file,
+      base: { desc, headerCrc },
+      termBounds: [{ term: 2, index: 7 }],
+    },
     {
       caller,
       term: 6,
       snapshot: fileValue,
       base: { desc: descValue, headerCrc },
+      termBounds: [{ term: 2, index: 7 }],
     },
   ],
   [
@@ -59,6 +66,7 @@ const offers: Sample[] = [
       term: 6,
       snapshot: fileValue,
       base: { desc: null, headerCrc: 0 },
+      termBounds: undefined,
     },
   ],
 ];

@@ -34,7 +34,7 @@ export const membership: FieldType<Membership> = {
   },
 };
 
-const entryId = message({ term: field(1, term), index: field(2, logIndex) });
+export const entryId = message({ term: field(1, term), index: field(2, logIndex) });
 
 export const snapshotDesc = wireMessage({
   last: field(1, entryId),

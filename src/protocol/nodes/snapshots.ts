@@ -1,7 +1,7 @@
 /** How replicas transfer snapshots of derived state. Chunks carry their own checksums (docs/format/snapshot.md). */
 import type { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
 import type { SnapshotDesc } from '../../raft/entry.ts';
-import { body, term } from '../requests/call-fields.ts';
+import { body, listOf, optional, term } from '../requests/call-fields.ts';
 import {
   digest,
   type FieldType,
@@ -21,7 +21,7 @@ import {
   type ValueIn,
   wireMessage,
 } from './define-method.ts';
-import { snapshotDesc } from './peer-messages.ts';
+import { entryId, snapshotDesc } from './peer-messages.ts';
 
 export type SnapshotCaller = ValueIn<typeof caller>;
 export type SnapshotOffer = ValueIn<typeof offer>;
@@ -91,6 +91,8 @@ const offer = wireMessage({
   /** The base of the caller's log. */
   base: field(4, logBase),
   // Field 5 is reserved.
+  /** Entries of the caller's log, by which the receiver notices that its own has gone another way. */
+  termBounds: field(6, optional(listOf(entryId))),
 });
 
 const read = wireMessage({

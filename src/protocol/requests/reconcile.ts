@@ -148,6 +148,8 @@ export const lostReconciled = defineRequest('lostReconciled', 2084, {
     isAll: field(2, flag),
     /** The same for the logs of these stranded members. */
     nodeIds: field(3, optional(listOf(text)), { since: LEVEL_OF.strandedMembers }),
+    /** Where those logs part from this one. Pull consumers go back there. */
+    forkOffset: field(4, optional(physicalOffset), { since: LEVEL_OF.strandedMembers }),
   },
   answer: answer('lostReconciled', 2084, {}),
   routeBy: 'namedGroup',

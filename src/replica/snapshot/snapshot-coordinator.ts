@@ -17,12 +17,14 @@ import type { InstallSnapshot, Message } from '../../raft/messages.ts';
 import type { RaftCore } from '../../raft/raft-core.ts';
 import type { CommitLog, LogBase } from '../../store/log/commit-log.ts';
 import type { DerivedHome } from '../../store/state/derived-home.ts';
+import { termBounds, termRuns } from '../../store/state/features/reconcile/term-runs.ts';
 import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
 import type { SwitchableState } from '../../store/state/switchable-state.ts';
 import type { BackupServiceEvent } from '../backup/backup-source.ts';
 import { LogPins } from '../backup/log-pins.ts';
 import { Pauses } from '../pauses.ts';
 import type { PeerLink } from '../peers/peer-transport.ts';
+import type { Stranding } from '../stranding.ts';
 import { callerOf, offererProblem } from './caller-check.ts';
 import { FETCH_PAUSE_MS, SNAPSHOT_LIMITS, type SnapshotLimits } from './limits.ts';
 import { LogCompactor } from './log-compactor.ts';
@@ -59,6 +61,7 @@ export interface SnapshotCoordinatorOptions {
   readonly core: RaftCore;
   readonly clock: Clock;
   readonly rebuilder: StateRebuilder;
+  readonly stranding: Pick<Stranding, 'admitsOffer'>;
   readonly linkOf: (peer: NodeId) => PeerLink;
   readonly feed: (input: Input) => void;
   readonly send: (to: NodeId, message: Message) => void;
@@ -140,6 +143,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotService {
       onEvent,
       onFatal,
       term: () => core.term,
+      termBounds: () => termBounds(state.rows(termRuns)),
       addressOf: (peer) => this.#addressOf(peer),
       onSent: (peer, base) => this.#onSent(peer, base),
       onFailed: (peer) => feed({ kind: 'snapshotFailed', peer }),
@@ -317,7 +321,9 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotService {
     return found ?? null;
   }
 
-  #offerProblem({ snapshot, base }: SnapshotOffer): string | null {
+  #offerProblem({ snapshot, base, term, termBounds: bounds = [] }: SnapshotOffer): string | null {
+    if (!this.#options.stranding.admitsOffer(term, bounds))
+      return 'This node has committed entries that the snapshot lacks';
     const { desc } = base;
     if (desc === null) return 'A complete log needs no snapshot';
     const { segmentSizeBytes } = this.#options.log.identity;

@@ -4,7 +4,7 @@ import { NodeId, type Term } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/nodes/snapshots.ts';
-import type { SnapshotDesc } from '../../raft/entry.ts';
+import type { EntryId, SnapshotDesc } from '../../raft/entry.ts';
 import type { CommitLog } from '../../store/log/commit-log.ts';
 import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
 import { isSameSnapshot, type SnapshotInfo } from '../../store/state/snapshot/snapshot-info.ts';
@@ -20,6 +20,7 @@ export interface SnapshotSenderOptions {
   readonly clock: Clock;
   readonly limits: SnapshotLimits;
   readonly term: () => Term;
+  readonly termBounds: () => readonly EntryId[];
   /** null: the peer's address is unknown. */
   readonly addressOf: (peer: NodeId) => PeerAddress | null;
   /** The peer has the snapshot; `base` will be the base of its log. */
@@ -146,12 +147,13 @@ export class SnapshotSender {
   }
 
   #offerOf(snapshot: SnapshotInfo, to: NodeId): SnapshotOffer {
-    const { log, term } = this.#options;
+    const { log, term, termBounds } = this.#options;
     return {
       caller: callerOf(log, to),
       term: term(),
       snapshot,
       base: log.base,
+      termBounds: termBounds(),
     };
   }
 }

@@ -203,8 +203,10 @@ export interface CommitLog {
   /** Forgets a node that was removed for good, since the superblock has limited room. Stored like `notePeer`. */
   forgetPeer(nodeId: NodeId): void;
 
-  /** The index is stored with the next write of the superblock; it is not worth an fsync of its own. */
+  /** The index is stored with the next write of the superblock. */
   noteCommitIndex(index: LogIndex): void;
+  /** Writes the superblock, unless it has the noted index already. */
+  saveCommitIndex(): void;
   /** Observed disk times, for metrics and the banner. */
   readonly diskStats: DiskStats;
   /** Finishes what was handed over, marks the superblock clean, releases the lock. Idempotent. */

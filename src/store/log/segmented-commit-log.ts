@@ -277,6 +277,11 @@ export class SegmentedCommitLog implements CommitLog {
     this.#age();
   }
 
+  saveCommitIndex(): void {
+    const isSaved = this.#commitHint() <= this.#parts.superblocks.current.commitHint;
+    if (!isSaved && this.#failure === null) this.#ledger.updateSuperblock({});
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;

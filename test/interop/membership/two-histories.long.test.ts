@@ -44,10 +44,7 @@ async function afterTheCopy(owner: Owner) {
   await cluster.kill(behind);
   const sent = await at(copied, 'send', TOPIC, 'paid', '--count', String(COUNT));
   equal(sent.code, 0, sent.text);
-  await cluster.converged([copied, holder]);
-  await cluster.kill(copied);
-  // A kill could come before the node has saved that its last entry is committed (docs/failure-modes.md, known gaps).
-  await cluster.kill(holder, 'SIGTERM');
+  await Promise.all([cluster.kill(holder), cluster.kill(copied)]);
   rmSync(directory, { recursive: true });
   renameSync(`${directory}-copy`, directory);
   await Promise.all([cluster.startNode(copied), cluster.startNode(behind)]);

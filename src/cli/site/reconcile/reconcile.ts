@@ -58,7 +58,7 @@ export const reconcileVerb: Verb = {
   help: `The directories are only read. Give all that you have, of all broker groups.
 --resend stores each message once, however often you run it.
 It also takes the directory of a member that \`mq-raft check\` names after a
-rolled-back disk.
+rolled-back disk. Pull consumers then get again what was sent since.
 
 Examples:
   mq-raft site reconcile /mnt/old/n1 /mnt/old/n2 --export lost.jsonl
@@ -339,12 +339,12 @@ async function list(
       await run(last).finally(() => last.close());
     });
   }
-  await run();
+  const forkOffset = await run();
   // Each stranded member is settled by itself, because their directories are on different machines.
   const isWhole = history.unsettled ? tally.unreadableCount === 0 : isComplete;
   if (!options.resend || !isWhole || tally.states.refused > 0 || history.isLost) return;
   const done = history.unsettled
-    ? { incarnations: [], nodeIds: logs.map(({ nodeId }) => nodeId) }
+    ? { incarnations: [], nodeIds: logs.map(({ nodeId }) => nodeId), forkOffset }
     : { incarnations: [...new Set(logs.map(({ last }) => incarnationOf(last.term)))] };
   await client.askGroup(asked, { kind: 'lostReconciled', isAll: false, ...done }, callOptions);
 }

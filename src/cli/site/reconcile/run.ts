@@ -1,4 +1,5 @@
 /** Lists the branches of a loss, asks the survivors what became of each message, and has them store those that they lack. */
+import type { PhysicalOffset } from '../../../base/units.ts';
 import {
   RECONCILE_LIMITS as LIMITS,
   type LostResendRequest,
@@ -34,15 +35,19 @@ export interface RunOptions extends Omit<ListOptions, 'onItem'> {
   readonly onItem: (item: AssessedItem) => Promise<void>;
 }
 
+/** @returns where the earliest branch begins in the log */
 export async function reconcileBranches(
   branches: readonly LostBranch[],
   options: RunOptions,
-): Promise<void> {
+): Promise<PhysicalOffset | undefined> {
+  let forkOffset: PhysicalOffset | undefined;
   for (const branch of branches) {
     const batch = new Batch(options);
-    await listLoss(branch, { ...options, onItem: (item) => batch.add(item) });
+    const at = await listLoss(branch, { ...options, onItem: (item) => batch.add(item) });
     await batch.flush();
+    if (at !== null && at < (forkOffset ?? Infinity)) forkOffset = at;
   }
+  return forkOffset;
 }
 
 class Batch {

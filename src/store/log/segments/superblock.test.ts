@@ -175,6 +175,22 @@ test('what is remembered of a peer is durable when the promise resolves; what is
   await again.close();
 });
 
+test('a saved commit index outlives a power cut without a later entry', async () => {
+  const disk = new MemoryDisk();
+  const log = await openTestLog(disk);
+  const chain = new EntryChain(log.identity.segmentSizeBytes);
+  chain.append({ term: Term(1), payload: Uint8Array.of(1) });
+  await persisted(log, { hardState: term(1), entries: chain.entries });
+  log.noteCommitIndex(chain.lastIndex);
+  log.saveCommitIndex();
+  await persisted(log, {});
+  const reopened = await openTestLog(
+    disk.powerCutKeeping({ sector: () => false, name: () => false }),
+  );
+  assert.equal(reopened.recovered.provenCommitIndex, chain.lastIndex);
+  await reopened.close();
+});
+
 test('each start has an id of its own, and keeps those of so many before it', async () => {
   const disk = new MemoryDisk();
   const seen: (string | undefined)[] = [];

@@ -51,9 +51,13 @@ interface ReadEntry {
   readonly records: readonly FoundRecord[] | null;
 }
 
-export async function listLoss(branch: LostBranch, options: ListOptions): Promise<void> {
+/** @returns where the branch begins in the log; null if none of its entries can be read */
+export async function listLoss(
+  branch: LostBranch,
+  options: ListOptions,
+): Promise<PhysicalOffset | null> {
   await options.scratch.clear();
-  await new Lister(branch, options).run();
+  return new Lister(branch, options).run();
 }
 
 class Lister {
@@ -74,7 +78,7 @@ class Lister {
     this.#notes = new BranchNotes(options.scratch);
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<PhysicalOffset | null> {
     const { firstOwnIndex, pieces, unreadable } = this.#branch;
     const { onItem } = this.#options;
     for (const { directory, firstIndex, lastIndex } of pieces) {
@@ -103,6 +107,7 @@ class Lister {
         for (const item of items) await onItem(item);
       });
     }
+    return this.#forkOffset;
   }
 
   async #note({ desc, records }: ReadEntry): Promise<void> {

@@ -22,6 +22,7 @@ import { ownSpans } from '../../../../store/state/features/placement/own-spans.t
 import { type AnswerTo, BrokerError, type PullRequest } from '../../../common/broker-api.ts';
 import { ORDER_GATE, OTHER_GROUPS } from '../../../common/limits/cluster.ts';
 import { TOOLS_GROUP } from '../../../common/names.ts';
+import { endsOf } from '../../core/consume/discards.ts';
 import { checkClientId } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
 import type { GroupQueue } from '../../core/messages/queues.ts';
@@ -123,12 +124,32 @@ export async function rewindBeforeLostSpan(context: Adopter, topic: string, queu
   });
 }
 
-async function rewindPulled(context: Writer, topic: string, wanted: readonly number[]) {
+/**
+ * After a rolled-back disk, a member may have come with an offset from the lost part, and so skipped the messages that got
+ * those offsets again. Its saves look like any others, so each queue goes back to its first message after the fork.
+ */
+export async function rewindAfterFork(context: Writer, forkOffset: number): Promise<void> {
+  const { state } = context;
+  for (const { topic } of state.topics()) {
+    const ends = endsOf(state, topic, ({ physicalOffset }) => physicalOffset >= forkOffset);
+    for (const [queueId, end] of ends.entries()) {
+      if (end < state.queueRange(topic, queueId).next)
+        await rewindPulled(context, topic, [queueId], { atMost: end });
+    }
+  }
+}
+
+async function rewindPulled(
+  context: Writer,
+  topic: string,
+  wanted: readonly number[],
+  bound: { readonly atMost?: LocalOffset } = {},
+) {
   const { state } = context;
   await mapBounded(groupsConsuming(state, topic), ORDER_GATE.subscriptionsAtOnce, async (group) => {
     const pulled = state.pulling.queues(group, topic);
     const queueIds = wanted.filter((queueId) => pulled.has(queueId));
-    await writePosition(context, { group, topic }, { kind: 'rewind', queueIds });
+    await writePosition(context, { group, topic }, { kind: 'rewind', queueIds, ...bound });
   });
 }
 

@@ -1,5 +1,6 @@
 /** The requests of `mq-raft site reconcile`. */
 
+import { incarnationOf } from '../../../../raft/incarnation.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
 import { recordReconciled } from '../../topology/moves/unreconciled.ts';
@@ -18,15 +19,15 @@ export function reconcileHandlers(
     termHistory: read(async ({ lostGroup }) => {
       if (lostGroup !== undefined) return historyOfLost(context, lostGroup);
       const { clusterId, groupId } = context.replica.status();
-      const runs = await termRunsOf(context);
+      const runs = incarnationOf(context.state.appliedTerm) === 0 ? [] : await termRunsOf(context);
       return { kind: 'termHistory', clusterId, groupId, runs, ...(await strandedHistory(context)) };
     }),
     lostResend: read(async (request) => ({
       kind: 'lostResent',
       outcomes: await resendLost(context, services, inOwnLog(context, request)),
     })),
-    lostReconciled: read(async ({ incarnations, isAll, nodeIds = [] }) => {
-      await settleStranded(context, nodeIds);
+    lostReconciled: read(async ({ incarnations, isAll, nodeIds = [], forkOffset }) => {
+      await settleStranded(context, nodeIds, forkOffset);
       await recordReconciled(context, isAll ? undefined : incarnations);
       return { kind: 'lostReconciled' };
     }),

@@ -1,13 +1,12 @@
-/** The extent of the terms of this log: recorded once after each failover, and read from the log for the time since. */
+/** The extent of the terms of this log: recorded after a failover or while a member is away, and read from the log for the time since. */
 import { assert } from '../../../../base/assert.ts';
-import { LogIndex, Term } from '../../../../base/units.ts';
+import { LogIndex, type Term } from '../../../../base/units.ts';
 import type { Timer } from '../../../../io/clock.ts';
 import { decodeEntryHeader } from '../../../../protocol/log/entry-codec.ts';
 import { RECONCILE_LIMITS, type TermRun } from '../../../../protocol/requests/reconcile.ts';
 import { incarnationOf } from '../../../../raft/incarnation.ts';
 import { type CommitLog, EntriesGone } from '../../../../store/log/commit-log.ts';
-import type { DerivedState } from '../../../../store/state/derived-state.ts';
-import { termRuns } from '../../../../store/state/features/reconcile/term-runs.ts';
+import { recordedRuns, termRuns } from '../../../../store/state/features/reconcile/term-runs.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import type { GroupContext, LeaderTask } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
@@ -18,8 +17,7 @@ type Sources = Pick<GroupContext, 'replica' | 'state'>;
 
 /** @throws BrokerError busy */
 export async function termRunsOf(sources: Sources): Promise<readonly TermRun[]> {
-  if (incarnationOf(sources.state.appliedTerm) === 0) return [];
-  const recorded = recordedRuns(sources.state);
+  const recorded = recordedRuns(sources.state.rows(termRuns));
   const later = await laterRuns(sources, recorded.at(-1));
   return [...recorded.filter(({ term }) => term !== later[0]?.term), ...later];
 }
@@ -35,17 +33,13 @@ export class TermRecorder implements LeaderTask {
 
   start(): void {
     this.stop();
-    const { clock, proposer, state } = this.#context;
+    const { clock, state } = this.#context;
     const incarnation = incarnationOf(state.appliedTerm);
     if (incarnation === 0) return;
-    const last = recordedRuns(state).at(-1);
+    const last = recordedRuns(state.rows(termRuns)).at(-1);
     if (last !== undefined && incarnationOf(last.term) === incarnation) return;
     this.#timer = clock.setTimer(RETRY_MS, () => this.start());
-    runInBackground(async () => {
-      const term = proposer.requireTerm();
-      const runs = await laterRuns(this.#context, last);
-      await proposer.proposeCommand(term, { kind: 'termRunsPut', runs });
-    });
+    runInBackground(() => recordTerms(this.#context));
   }
 
   stop(): void {
@@ -54,18 +48,19 @@ export class TermRecorder implements LeaderTask {
   }
 }
 
-function recordedRuns(state: DerivedState): readonly TermRun[] {
-  return [...state.rows(termRuns).rows()].map((row) => ({
-    ...row,
-    term: Term(row.term),
-    firstIndex: LogIndex(row.firstIndex),
-    lastIndex: LogIndex(row.lastIndex),
-    committedIndex: LogIndex(row.committedIndex),
-  }));
+/** Records the terms up to the leader's own, once in each term. */
+export async function recordTerms(context: Sources & Pick<GroupContext, 'proposer'>) {
+  const { proposer, state } = context;
+  const [term, last] = [proposer.requireTerm(), recordedRuns(state.rows(termRuns)).at(-1)];
+  if (last?.term === term) return;
+  await proposer.proposeCommand(term, {
+    kind: 'termRunsPut',
+    runs: await laterRuns(context, last),
+  });
 }
 
 /** The newest terms, back to the term of `known` at most, which may have continued since it was recorded. */
-export async function laterRuns(
+async function laterRuns(
   { replica: { log }, state }: Sources,
   known: TermRun | undefined,
 ): Promise<readonly TermRun[]> {
