@@ -4,7 +4,7 @@ import type { PurgePlan, QuotaDescription, UserDescription } from '../protocol/b
 import type { SilentGroup } from '../protocol/failure-reason.ts';
 import type { Quota } from '../protocol/quota.ts';
 import type { AccessRuleDescription } from '../protocol/requests/access.ts';
-import type { DiscardPlan } from '../protocol/requests/discards.ts';
+import type { DiscardPlan, Expiry } from '../protocol/requests/discards.ts';
 import type { WithIds } from '../protocol/requests/item-ids.ts';
 import type { ListedClient } from '../protocol/requests/page-activity.ts';
 import type { SettingDescription, SettingPlan } from '../protocol/requests/settings.ts';
@@ -54,7 +54,7 @@ export interface ClusterQuestions {
   };
   /** These two fail if a broker group does not answer. */
   discardPlan: {
-    asks: { readonly topic: string; readonly maxRetentionMs?: string };
+    asks: { readonly topic: string } & { readonly [Name in keyof Expiry]?: string };
     answer: DiscardPlan;
   };
   purgePlan: {
@@ -84,7 +84,7 @@ export interface Secret extends Confirmed {
 export interface ClusterChanges {
   topicCreate: { asks: NewTopic; answer: Confirmed };
   topicKeep: {
-    asks: { readonly topic: string; readonly keepsUnconsumed: boolean };
+    asks: WithPlan & { readonly topic: string; readonly keepsUnconsumed: boolean };
     answer: Confirmed;
   };
   topicEdit: { asks: TopicEdit & WithPlan; answer: Confirmed };
@@ -102,7 +102,7 @@ export interface ClusterChanges {
   };
   topicDelete: { asks: WithIds & WithPlan & { readonly topic: string }; answer: object };
   settingSet: {
-    asks: { readonly key: string; readonly value: string; readonly isDryRun: boolean };
+    asks: WithPlan & { readonly key: string; readonly value: string; readonly isDryRun: boolean };
     answer: Confirmed & { readonly plans: readonly SettingPlan[] };
   };
   groupUnsubscribe: {

@@ -1,8 +1,9 @@
 /** Messages that no filter of a stopped consumer group accepts do not hold the log. */
-import { deepEqual, ok } from 'node:assert/strict';
+import { deepEqual, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { booksOf } from './books-scene.ts';
 import { ids } from './broker-fixture.ts';
+import { runAt } from './broker-terminal.ts';
 import { AGE_MS, openScene } from './keeping-scene.ts';
 
 const MEMBERS = {
@@ -34,3 +35,17 @@ for (const [name, filters] of Object.entries(MEMBERS)) {
     deepEqual(ids(await receive()), WANTED.toSorted());
   });
 }
+
+test('the backlog of an unused consumer group with a filter is shown as an upper bound', async (t) => {
+  const scene = await openScene(t);
+  await scene.set({ queueCount: 1 });
+  await scene.receive({ filter: { tags: ['paid'] } });
+  await scene.send({ tag: 'paid' }, { tag: 'other' });
+  await scene.pass(3_600_000);
+  const said = async (line: string) => (await runAt(scene, 'group', ...line.split(' '))).stdout;
+  match(await said('list --unused-for 10m'), /billing .* <=2 /);
+  match(
+    await said('prune --unused-for 10m --accept-loss --dry-run'),
+    /backlog of up to 2 messages/,
+  );
+});

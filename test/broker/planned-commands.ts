@@ -3,7 +3,15 @@ import type { BrokerRequest } from '../../src/protocol/broker-api.ts';
 import type { Fixture } from './broker-fixture.ts';
 import { terminalAt } from './broker-terminal.ts';
 
-const CHANGES = ['resetOffset', 'topicPurge', 'topicDelete', 'groupDelete', 'topicChange'];
+const CHANGES = [
+  'resetOffset',
+  'topicPurge',
+  'topicDelete',
+  'groupDelete',
+  'topicChange',
+  'groupPrune',
+  'settingPut',
+];
 
 function isChange(request: BrokerRequest): boolean {
   const isDryRun = Reflect.get(request, 'dryRun') || Reflect.get(request, 'isDryRun');

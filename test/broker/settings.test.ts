@@ -4,6 +4,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Term } from '../../src/base/units.ts';
 import { SETTING_KEYS, type SettingKey } from '../../src/protocol/cluster-settings.ts';
+import { joinedPlan } from '../../src/protocol/requests/discards.ts';
 import {
   catalogueHeadOf,
   catalogueItems,
@@ -12,6 +13,7 @@ import { type Fixture, openBroker, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
 import { Groups, openGroups } from './groups-fixture.ts';
 import { HOUR_MS, openScene } from './keeping-scene.ts';
+import { runPlanned } from './planned-commands.ts';
 
 const SETTLE_MS = 6_000;
 const JOINING = { joinsCatalogue: true };
@@ -126,6 +128,22 @@ test('a shorter retention says what it deletes, asks, deletes just that, and is 
   match((await run('set retention-hour 1')).stderr, /did you mean retention-hours/);
 });
 
+test('a shorter retention is refused if it would delete more than its plan has shown', async (t) => {
+  const scene = await openScene(t, keeping(2_160));
+  await scene.set({ queueCount: 1, keepsUnconsumed: false });
+  await scene.sendEach('a', 'b', 'c', 'd');
+  await scene.ack(...(await scene.receive({ batchSize: 1 })).map(({ handle }) => handle));
+  await scene.pass(100 * HOUR_MS);
+  await scene.sendEach('e');
+  const meanwhile = () =>
+    runPlanned(scene, `group reset-offset billing --topic ${TOPIC} --to earliest`);
+  const line = 'cluster settings set retention-hours 3d --yes';
+  const { exit, stderr } = await runPlanned(scene, line, { meanwhile });
+  equal(exit, 4);
+  match(stderr, /would now \w+ 3 messages .* 2 were confirmed/s);
+  equal(hoursIn(scene), 2_160);
+});
+
 test("a change reaches every broker group, and a new one takes the cluster's values", async (t) => {
   const groups = new Groups();
   const add = async (name: string, hours: number) => {
@@ -137,7 +155,10 @@ test("a change reaches every broker group, and a new one takes the cluster's val
   await a.send({});
   const b = await add('broker-b', 72);
   deepEqual(groups.all.map(hoursIn), [2_160, 2_160]);
-  await set(b, 'retention-hours', 500);
+  const shorter = { kind: 'settingPut', key: 'retention-hours', value: '500' } as const;
+  const confirmed = joinedPlan((await b.serve({ ...shorter, isDryRun: true }, 'settingPut')).plans);
+  ok(confirmed);
+  await b.serve({ ...shorter, isDryRun: false, confirmed }, 'settingPut');
   deepEqual(groups.all.map(hoursIn), [500, 500]);
   await set(a, 'retention-hours', 600);
   await groups.clock.advanceSettling(SETTLE_MS);

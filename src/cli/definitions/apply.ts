@@ -74,12 +74,14 @@ export type DiscardPlans = ReadonlyMap<string, DiscardPlan>;
 export async function plansOf(
   invocation: Invocation,
   steps: readonly Step[],
+  isAgreed: boolean,
 ): Promise<DiscardPlans> {
   const keyed = steps.flatMap((step) => (discardedBy(step) ? [[keyOf(step), step] as const] : []));
   const plans = new Map<string, DiscardPlan>();
   await inBatches(invocation, 'counted', [...new Map(keyed).values()], async (step) => {
     const subject = discardedBy(step);
-    if (subject !== null) plans.set(keyOf(step), await planOfDiscards(invocation, subject));
+    const plan = subject && (await planOfDiscards(invocation, subject, isAgreed));
+    if (plan) plans.set(keyOf(step), plan);
   });
   return plans;
 }
@@ -92,7 +94,11 @@ function discardedBy(step: Step): DiscardSubject | null {
   if (step.section === 'groups') return step.after === null ? { group: step.name } : null;
   if (step.section !== 'topics' || step.before === null) return null;
   if (step.after === null) return { topic: step.name };
-  return expiryOf(topicRequest(step.before, null), topicRequest(step.after, null));
+  const keepsOwed = step.before.keepUnconsumed === undefined;
+  return expiryOf(
+    { ...topicRequest(step.before, null), keepsOwed },
+    topicRequest(step.after, null),
+  );
 }
 
 /** @param secrets of new users, by name */

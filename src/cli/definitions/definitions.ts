@@ -124,8 +124,9 @@ async function apply(
   ];
   if (problems.length > 0)
     throw problemsError(CLI_EXIT.refused, 'definitions apply: refused', problems);
-  const isShown = options.dryRun || (!options.check && isAsked(invocation, options.yes === true));
-  const plans = await plansOf(invocation, isShown ? plan.steps : []);
+  const isAgreed = !options.dryRun && !isAsked(invocation, options.yes === true);
+  const counted = options.dryRun || !options.check ? plan.steps : [];
+  const plans = await plansOf(invocation, counted, isAgreed);
   // The plans of a topic and of its consumer group name the same messages.
   const rows = [...plans.values()].flatMap((each) => each.discards);
   const discards = [

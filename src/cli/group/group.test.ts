@@ -183,7 +183,7 @@ test('group delete says what goes, and wants the name of the group typed', async
   const agreed = new MemoryTerminal(answer);
   equal(await agreed.run('group', 'delete', 'billing', '--yes', '-o', 'json'), 0);
   equal(JSON.parse(agreed.stdout.text).kind, 'groupDeleted');
-  const everything = { withOffsets: true, withTopics: true };
+  const everything = { withOffsets: true, withTopics: true, confirmed: { discards: [] } };
   deepEqual(asked.at(-1), { kind: 'groupDelete', group: 'billing', ...everything, ids: [] });
 });
 

@@ -1,6 +1,7 @@
 /** Unused consumer groups, as text and as JSON. */
 import type { GroupUsage, UseVerdict } from '../../protocol/requests/unused-groups.ts';
 import { jsonLine } from '../output/json.ts';
+import { lagText } from '../output/lag-text.ts';
 import {
   ageText,
   cell,
@@ -29,7 +30,7 @@ export function unusedText(groups: readonly GroupUsage[], width: number, paint: 
     cell(usage.group),
     cell(usage.isAutomatic ? 'automatically' : 'unknown'),
     cell(ageText(usage.unusedMs)),
-    cell(lagOf(usage)),
+    cell(lagText(lagOf(usage), usage.isFiltered)),
     cell(topicsText(usage)),
     cell(KEPT_FOR[usage.verdict] ?? '-'),
   ]);
@@ -46,7 +47,8 @@ function topicsText({ backlog }: GroupUsage): string {
 /** Continues a sentence about the groups. */
 export function lossText(groups: readonly GroupUsage[]): string {
   const lag = groups.reduce((sum, usage) => sum + lagOf(usage), 0);
-  return groups.length === 0 ? '' : `, giving up a backlog of ${plural(lag, 'message')}`;
+  const bound = groups.some((usage) => usage.isFiltered && lagOf(usage) > 0) ? 'up to ' : '';
+  return groups.length === 0 ? '' : `, giving up a backlog of ${bound}${plural(lag, 'message')}`;
 }
 
 export function unusedJson(groups: readonly GroupUsage[]): string {
@@ -64,6 +66,7 @@ function usageObject(usage: GroupUsage): object {
     unusedMs: usage.unusedMs,
     keptFor: usage.verdict === 'unused' ? null : usage.verdict,
     lag: String(lagOf(usage)),
+    isFiltered: usage.isFiltered,
     backlog: usage.backlog.map(({ topic, lag }) => ({ topic, lag: String(lag) })),
   };
 }

@@ -1,15 +1,17 @@
 /** `mq-raft group list --unused-for` and `mq-raft group prune`: consumer groups that clients created and left. */
 
 import { type Command, Option } from 'commander';
+import { mapBounded } from '../../base/map-bounded.ts';
 import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { askEvery } from '../../client/every-group.ts';
 import type { AnswerTo, BrokerRequest } from '../../protocol/broker-api.ts';
+import type { DiscardPlan } from '../../protocol/requests/discards.ts';
 import { type GroupUsage, UNUSED_MS_MIN } from '../../protocol/requests/unused-groups.ts';
 import { usageError } from '../invocation/cli-error.ts';
+import { confirmPlan, planOfDiscards } from '../invocation/confirm-discards.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
 import { MATCH_OPTION, nameMatcher } from '../invocation/name-pattern.ts';
-import { typedConfirmation } from '../invocation/typed-confirmation.ts';
 import { plural } from '../output/text.ts';
 import { lossText, prunedJson, unusedJson, unusedText } from './unused-groups-output.ts';
 
@@ -114,12 +116,18 @@ async function prune(invocation: Invocation, options: PruneOptions): Promise<Cli
   }
   const details = () =>
     `${table(planned)}${plural(planned.length, 'group')} will be deleted${lossText(planned)}\n`;
-  await typedConfirmation(invocation, { what: 'group prune', word: 'prune', isAgreed, details });
+  const plans = await plansOf(invocation, planned);
+  const discards = [...plans.values()].flatMap((plan) => plan.discards);
+  await confirmPlan(
+    invocation,
+    { discards },
+    { what: 'group prune', word: 'prune', isAgreed, details },
+  );
   const deleted: GroupUsage[] = [];
   try {
     for (let at = 0; at < planned.length; at += BATCH_COUNT_MAX) {
       const groups = planned.slice(at, at + BATCH_COUNT_MAX).map(({ group }) => group);
-      await pruneBatch(invocation, groups, options, deleted);
+      await pruneBatch(invocation, groups, { ...options, plans }, deleted);
     }
   } finally {
     // Deletions before a failure are not undone.
@@ -127,6 +135,17 @@ async function prune(invocation: Invocation, options: PruneOptions): Promise<Cli
   }
   if (deleted.length === 0) report([]);
   return CLI_EXIT.ok;
+}
+
+/** By name, for the consumer groups that have a backlog. */
+async function plansOf(invocation: Invocation, usages: readonly GroupUsage[]) {
+  const plans = new Map<string, DiscardPlan>();
+  const losing = usages.filter(({ backlog }) => backlog.length > 0);
+  await mapBounded(losing, BATCH_COUNT_MAX, async ({ group }) => {
+    const plan = await planOfDiscards(invocation, { group }, true);
+    if (plan !== undefined) plans.set(group, plan);
+  });
+  return plans;
 }
 
 function isPruned({ verdict }: GroupUsage, { acceptLoss }: PruneOptions): boolean {
@@ -137,10 +156,10 @@ function isPruned({ verdict }: GroupUsage, { acceptLoss }: PruneOptions): boolea
 async function pruneBatch(
   invocation: Invocation,
   groups: readonly string[],
-  options: PruneOptions,
+  options: PruneOptions & { readonly plans: ReadonlyMap<string, DiscardPlan> },
   deleted: GroupUsage[],
 ): Promise<void> {
-  const { unusedFor: unusedForMs, acceptLoss: acceptsLoss } = options;
+  const { unusedFor: unusedForMs, acceptLoss: acceptsLoss, plans } = options;
   const { groups: usages } = await askAll(invocation, { kind: 'groupUsages', unusedForMs, groups });
   for (const usage of usages) {
     if (!isPruned(usage, options))
@@ -154,7 +173,7 @@ async function pruneBatch(
           kind: 'groupPrune',
           group: usage.group,
           unusedForMs,
-          ...(acceptsLoss && { acceptsLoss }),
+          ...(plans.has(usage.group) && { acceptsLoss, confirmed: plans.get(usage.group) }),
         }).then(() => usage),
       ),
   );

@@ -7,7 +7,7 @@ import { QUEUE_COUNT_MAX } from '../../protocol/new-topic.ts';
 import { expiryOf } from '../../protocol/requests/discards.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
-import { confirmDiscards } from '../invocation/confirm-discards.ts';
+import { confirmDiscards, planOfDiscards } from '../invocation/confirm-discards.ts';
 import { DRY_RUN_OPTION } from '../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
@@ -107,7 +107,7 @@ function addTopicSet(topic: Command, run: Run): void {
   addSettingOptions(set);
   set
     .option(...DRY_RUN_OPTION)
-    .option('--yes', 'do not ask before a maximum retention discards unconsumed messages')
+    .option('--yes', 'do not ask before the change discards unconsumed messages')
     .addHelpText('after', SET_HELP)
     .action((name: string, options: SetOptions, command: Command) =>
       run(command, (invocation) => setTopic(invocation, name, options), 'write'),
@@ -122,7 +122,7 @@ interface DeleteOptions {
 const DELETE_HELP = `
 Waiting delayed messages are deleted too. Later sends are refused, or recreate
 the topic if --auto-create-topics is set. The deletion is refused if unconsumed
-messages have arrived since you were asked; --yes accepts those too.
+messages have arrived since they were counted, also with --yes.
 
 Examples:
   mq-raft topic delete old-orders --dry-run
@@ -195,11 +195,13 @@ async function confirmRetention(
   isAgreed: boolean,
 ) {
   const { client, signal } = invocation;
-  if (!settings.maxRetentionMs && settings.keepsUnconsumed !== false) return undefined;
+  const { keepsUnconsumed, liteExpiryMs, maxRetentionMs, minRetentionMs } = settings;
+  if (!maxRetentionMs && !liteExpiryMs && minRetentionMs === undefined && keepsUnconsumed !== false)
+    return undefined;
   const before = await client().topicDescribe(name, { signal });
   const subject = expiryOf(before, settings);
   if (subject === null) return undefined;
-  const details = (): string => `topic ${name} would purge older messages at once\n`;
+  const details = (): string => `topic ${name} would let older messages expire at once\n`;
   const asking = { what: 'topic set', word: name, isAgreed, isDryRun: false, details };
   return confirmDiscards(invocation, subject, { ...asking, isHarmlessIfEmpty: true });
 }
@@ -222,6 +224,8 @@ async function previewSettings(
       ? []
       : await client.topicPurgePlans({ topic: name, storedBeforeMs }, { signal });
   const expiredCount = plans.reduce((sum, { messageCount }) => sum + messageCount, 0);
+  const subject = expiryOf(before, settings);
+  const plan = subject === null ? undefined : await planOfDiscards(invocation, subject, true);
   const lines = [
     `topic ${name}: dry run, nothing was changed`,
     `  now    ${settingsText(before, settings)}`,
@@ -233,7 +237,9 @@ async function previewSettings(
         ]),
   ];
   invocation.print(
-    output === 'json' ? topicPreviewJson({ before, topic, expiredCount }) : `${lines.join('\n')}\n`,
+    output === 'json'
+      ? topicPreviewJson({ before, topic, expiredCount })
+      : `${lines.join('\n')}\n${planText(plan)}`,
   );
   return CLI_EXIT.ok;
 }

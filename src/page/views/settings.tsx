@@ -4,6 +4,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { parseInUnit } from '../../base/quantities.ts';
 import { declarationOf, isSettingKey, type SettingKey } from '../../protocol/cluster-settings.ts';
+import { joinedPlan } from '../../protocol/requests/discards.ts';
 import type { SettingDescription, SettingPlan } from '../../protocol/requests/settings.ts';
 import { Action, Confirmation, useAct } from '../act.tsx';
 import { useAnswer } from '../ask.ts';
@@ -100,11 +101,13 @@ function SetValue({ row, onClose }: { readonly row: Row; readonly onClose: () =>
   // A limit of 0 keeps everything.
   const keepsLess =
     plans?.some(({ before }) => (amount || Infinity) < (Number(before) || Infinity)) ?? false;
+  const confirmed = keepsLess && joinedPlan(plans ?? []);
   const run = async (): Promise<void> => {
     const answer = await act.make('settingSet', {
       key,
       value,
       isDryRun: isPlanDue,
+      ...(confirmed && { confirmed }),
     });
     if (answer !== null && isPlanDue) setPlans(answer.plans);
     else if (answer !== null) onClose();

@@ -46,7 +46,8 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
     minMs < quantityOf('duration', before.min);
   const warnings = keepsLess ? `${topics.keepsLess} ${warning}` : warning;
   const max = isEdited('max') && { maxRetentionMs: maxMs };
-  const expiry = useExpiry(current, { ...edited, ...max });
+  const min = isEdited('min') && { minRetentionMs: minMs };
+  const expiry = useExpiry(current, { ...edited, ...max, ...min });
   const save = async (): Promise<void> => {
     const order = {
       topic: current.topic,
@@ -55,7 +56,7 @@ export function EditTopic({ topic: current, onClose }: Props): VNode {
         : [],
       ...(isEdited('queues') && { queueCount: quantityOf('count', draft.queues) }),
       ...(isEdited('permission') && { permission: Number(draft.permission) }),
-      ...(isEdited('min') && { minRetentionMs: minMs }),
+      ...min,
     };
     if (await act.make('topicEdit', { ...order, ...max, ...edited, ...expiry.plan })) onClose();
   };
@@ -102,12 +103,17 @@ function draftOf(topic: TopicDescription) {
   };
 }
 
-/** What the change of a maximum retention discards at once. `plan` is null until the broker has counted that. */
-function useExpiry(topic: TopicDescription, change: Parameters<typeof expiryOf>[1]) {
-  const { maxRetentionMs } = expiryOf(topic, change) ?? {};
-  const asks = { topic: topic.topic, maxRetentionMs: String(maxRetentionMs) };
-  const live = usePlan('discardPlan', maxRetentionMs ? asks : null);
-  if (!maxRetentionMs) return { plan: {}, shown: null };
+/** What a shorter retention discards at once. `plan` is null until the broker has counted that. */
+export function useExpiry(topic: TopicDescription, change: Parameters<typeof expiryOf>[1]) {
+  const { expiry } = expiryOf(topic, change) ?? {};
+  const limits = Object.entries(expiry ?? {}).map(
+    ([name, ms]) => [name, String(ms ?? '')] as const,
+  );
+  const live = usePlan(
+    'discardPlan',
+    expiry ? { topic: topic.topic, ...Object.fromEntries(limits) } : null,
+  );
+  if (!expiry) return { plan: {}, shown: null };
   const shown = <Answered live={live}>{(plan) => <Discards {...plan} />}</Answered>;
   return { plan: live.answer && { confirmed: live.answer }, shown };
 }

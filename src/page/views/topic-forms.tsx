@@ -11,6 +11,7 @@ import { newId } from '../format.ts';
 import { useWords } from '../language.ts';
 import { linkTo } from '../place.ts';
 import { QuantityField, quantityOf } from '../quantity-fields.tsx';
+import { useExpiry } from './topic-changes.tsx';
 import { useTopicSettings } from './topic-settings.tsx';
 
 /** The number of broker groups hardly changes while a form is open. */
@@ -74,9 +75,9 @@ export function CreateTopic({ onClose }: { readonly onClose: () => void }): VNod
 export function KeepUnconsumed({
   isKept,
   onClose,
-  topic,
+  topic: described,
 }: {
-  readonly topic: string;
+  readonly topic: TopicDescription;
   readonly isKept: boolean;
   readonly onClose: () => void;
 }): VNode {
@@ -84,8 +85,10 @@ export function KeepUnconsumed({
   const act = useAct();
   // The dialog keeps the action that it first offered, whatever a later answer says.
   const [keepsUnconsumed] = useState(!isKept);
+  const { topic } = described;
+  const { plan, shown } = useExpiry(described, { keepsUnconsumed });
   const run = async (): Promise<void> => {
-    if ((await act.make('topicKeep', { topic, keepsUnconsumed })) !== null) onClose();
+    if ((await act.make('topicKeep', { topic, keepsUnconsumed, ...plan })) !== null) onClose();
   };
   const title = keepsUnconsumed ? accounting.keep : accounting.release;
   return (
@@ -95,10 +98,11 @@ export function KeepUnconsumed({
       run={title}
       isDanger={!keepsUnconsumed}
       word={keepsUnconsumed ? null : topic}
-      onRun={() => void run()}
+      onRun={plan && (() => void run())}
       onClose={onClose}
     >
       <p>{keepsUnconsumed ? accounting.keepPlan : accounting.releasePlan}</p>
+      {shown}
     </Confirmation>
   );
 }

@@ -139,7 +139,7 @@ function Keeping({ topic }: Pick<TopicView, 'topic'>): VNode {
     <>
       {isKept ? accounting.kept : accounting.expire}{' '}
       <Action text={common.change} look="plain">
-        {(close) => <KeepUnconsumed topic={topic.topic} isKept={isKept} onClose={close} />}
+        {(close) => <KeepUnconsumed topic={topic} isKept={isKept} onClose={close} />}
       </Action>
     </>
   );

@@ -67,9 +67,19 @@ export const discardsOfPlan = { discards: field(1, list(discard)) };
 
 const plan = {
   ...discardsOfPlan,
-  /** The topic stays, and loses the messages that were stored before this time. */
-  storedBeforeMs: field(2, optional(u64)),
+  /** For a shorter retention: the time at which the age of messages is judged. */
+  atMs: field(2, optional(u64)),
 };
+
+/** The limits that a change of a topic's settings brings into force, or shortens. */
+const expiry = {
+  maxRetentionMs: field(1, optional(u64)),
+  liteExpiryMs: field(2, optional(u64)),
+  /** Beyond this age the cluster's retention removes unconsumed messages. */
+  minRetentionMs: field(3, optional(u64)),
+};
+
+export const planField = (number: number) => field(number, optional(message(plan)));
 
 /** The plan that the operator has confirmed. Absent: the operator accepts whatever the change discards. */
 export const confirmedPlan = (number: number) =>
@@ -86,8 +96,8 @@ export const discardPlan = defineRequest('discardPlan', 2070, {
   fields: {
     topic: field(1, optional(text)),
     group: field(2, optional(text)),
-    /** The topic stays, and gets this maximum retention. */
-    maxRetentionMs: field(3, optional(u64)),
+    /** The topic stays, and gets these limits. */
+    expiry: field(3, optional(message(expiry))),
     /** Counts up to the ends that this plan has fixed. */
     confirmed: confirmedPlan(4),
     /** Leaves out the other broker groups. */
@@ -101,7 +111,8 @@ export const discardPlan = defineRequest('discardPlan', 2070, {
 export type Discard = ValueOf<typeof discard>;
 export type DiscardPlan = ValueOf<typeof plan>;
 export type DiscardPlanRequest = RequestOf<typeof discardPlan>;
-export type DiscardSubject = Pick<DiscardPlanRequest, 'topic' | 'group' | 'maxRetentionMs'>;
+export type DiscardSubject = Pick<DiscardPlanRequest, 'topic' | 'group' | 'expiry'>;
+export type Expiry = ValueOf<typeof expiry>;
 export type TotalDiscard = DiscardCounts & Pick<Discard, 'topic' | 'group'>;
 
 /** One row for each topic and consumer group that loses something, over all broker groups. */
@@ -113,21 +124,36 @@ export function totalDiscards(discards: readonly TotalDiscard[]): readonly Total
   );
 }
 
-interface Retention {
-  readonly maxRetentionMs?: number | undefined;
+/** Joins the plans of several broker groups. The earliest time counts no more than any of them did. */
+export function joinedPlan(parts: readonly { readonly planned?: DiscardPlan | undefined }[]) {
+  const plans = parts.flatMap(({ planned }) => planned ?? []);
+  if (plans.length === 0) return undefined;
+  const atMs = Math.min(...plans.map((each) => each.atMs ?? 0));
+  return { atMs, discards: plans.flatMap(({ discards }) => discards) };
+}
+
+interface Retention extends Partial<Expiry> {
   readonly keepsUnconsumed?: boolean | undefined;
 }
 
 /** What to plan for a change of a topic's settings; null unless it lets unconsumed messages expire sooner by age. */
 export function expiryOf(
-  before: Retention & { readonly topic: string },
+  before: Retention & { readonly topic: string; readonly keepsOwed?: boolean | undefined },
   change: Retention,
 ): DiscardSubject | null {
-  const lifeMsOf = ({ keepsUnconsumed, maxRetentionMs }: Retention) =>
-    (keepsUnconsumed !== true && maxRetentionMs) || Number.POSITIVE_INFINITY;
-  const { keepsUnconsumed = before.keepsUnconsumed, maxRetentionMs = before.maxRetentionMs } =
-    change;
-  const lifeMs = lifeMsOf({ keepsUnconsumed, maxRetentionMs });
-  if (lifeMs >= lifeMsOf(before)) return null;
-  return { topic: before.topic, maxRetentionMs: lifeMs };
+  const wasChosen = before.keepsUnconsumed === true;
+  if (change.keepsUnconsumed ?? wasChosen) return null;
+  const shortened = (name: 'maxRetentionMs' | 'liteExpiryMs') => {
+    const ms = change[name] ?? before[name];
+    return ms && (wasChosen || ms < (before[name] || Number.POSITIVE_INFINITY)) ? ms : undefined;
+  };
+  const [maxRetentionMs, liteExpiryMs] = [shortened('maxRetentionMs'), shortened('liteExpiryMs')];
+  const minMs = change.minRetentionMs ?? before.minRetentionMs ?? 0;
+  const isExposed =
+    wasChosen || before.keepsOwed
+      ? change.keepsUnconsumed === false
+      : minMs < (before.minRetentionMs ?? 0);
+  if (!isExposed && !maxRetentionMs && !liteExpiryMs) return null;
+  const minRetentionMs = isExposed ? minMs : undefined;
+  return { topic: before.topic, expiry: { maxRetentionMs, liteExpiryMs, minRetentionMs } };
 }

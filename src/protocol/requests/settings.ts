@@ -5,6 +5,7 @@ import { field, flag, list, text, u32, u64, type ValueOf } from '../wire/record-
 import { actorOfRequest } from './account.ts';
 import { optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { confirmedPlan, planField } from './discards.ts';
 
 /** Topics and consumer groups that the plan of one broker group names. */
 export const PLAN_LISTED_MAX = 20;
@@ -32,6 +33,8 @@ const plan = {
   deletions: field(6, list(deletion)),
   /** Includes the deletions that are not listed. */
   deletionCount: field(7, u32),
+  /** What consumer groups lose, for the change to carry. Only in a dry run of a retention. */
+  planned: planField(8),
 };
 
 export const settingPut = defineRequest('settingPut', 2000, {
@@ -47,6 +50,8 @@ export const settingPut = defineRequest('settingPut', 2000, {
     isForThisGroup: field(6, optional(flag)),
     /** A value that is recorded already stays. */
     isIfUnrecorded: field(7, optional(flag)),
+    /** A dry run judges ages at the time of this plan. */
+    confirmed: confirmedPlan(8),
   },
   answer: answer('settingPut', 2000, { plans: field(1, list(plan)) }),
   routeBy: 'everyGroup',

@@ -5,6 +5,7 @@ import { field, flag, list, text, u64, type ValueOf } from '../wire/record-field
 import { actorOfRequest } from './account.ts';
 import { listOf, optional, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { confirmedPlan } from './discards.ts';
 import { existedInAny, mergeByName } from './route-by.ts';
 
 /** Below this, a consumer that is only restarting would count as unused. */
@@ -32,6 +33,8 @@ const groupUsage = {
   isAutomatic: field(4, flag),
   /** The topics in which the group has unconsumed messages, sorted. */
   backlog: field(5, list(backlog)),
+  /** The group has a filter, so the backlog is an upper bound. */
+  isFiltered: field(6, optional(flag)),
 };
 
 /** Lists consumer groups by name, including those in use, because use in one broker group keeps them in all. */
@@ -61,6 +64,7 @@ export const groupPrune = defineRequest('groupPrune', 55, {
     unusedForMs: field(2, u64),
     actor: actorOfRequest(3),
     acceptsLoss: field(4, optional(flag)),
+    confirmed: confirmedPlan(5),
   },
   answer: answer('groupPruned', 55, { existed: field(1, flag) }),
   routeBy: 'everyGroup',
@@ -74,6 +78,7 @@ function mergeUsages(a: GroupUsage, b: GroupUsage): GroupUsage {
     verdict: isFirst ? a.verdict : b.verdict,
     unusedMs: Math.min(a.unusedMs, b.unusedMs),
     isAutomatic: a.isAutomatic && b.isAutomatic,
+    ...((a.isFiltered || b.isFiltered) && { isFiltered: true }),
     backlog: mergeByName(
       [...a.backlog, ...b.backlog],
       ({ topic }) => topic,

@@ -102,7 +102,7 @@ function bringsBack({ kind }: Command): boolean {
   return kind === 'redeliver' || kind === 'liteMove';
 }
 
-/** The account lists a queued retry only if no retry of another topic is before it, so the log is asked. */
+/** The account lists a retry behind one of another topic only when the offset passes it, so the log is asked. */
 function skippedRetries(commands: readonly Command[]): number {
   const heldCounts = commands.map((each) =>
     each.kind === 'holdEnd' && each.outcome === SKIPPED_BY_RESET ? each.holds.length : 0,

@@ -91,6 +91,7 @@ export function changeJson({ key, value, topic, plans, isDryRun }: SettingChange
     topic: topic ?? null,
     brokerGroups: plans.map((plan) => ({
       ...plan,
+      planned: undefined,
       deletedBytes: String(plan.deletedBytes),
       deletedCount: String(plan.deletedCount),
       deletions: plan.deletions.map(({ topic: name, group, messageCount }) => ({

@@ -10,6 +10,7 @@ import {
   type SettingKey,
   valueProblem,
 } from '../../../protocol/cluster-settings.ts';
+import { joinedPlan } from '../../../protocol/requests/discards.ts';
 import type { SettingPlan } from '../../../protocol/requests/settings.ts';
 import { usageError } from '../../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag } from '../../invocation/dry-run.ts';
@@ -135,7 +136,9 @@ async function set(invocation: Invocation, [word, text, extra]: readonly Word[],
       details,
     });
   }
-  if (!isDryRun) await client().askCatalogue({ ...request, isDryRun }, { signal });
+  const confirmed = deletesMore ? joinedPlan(plans) : undefined;
+  const put = { ...request, isDryRun, ...(confirmed && { confirmed }) };
+  if (!isDryRun) await client().askCatalogue(put, confirmed ? planning : { signal });
   const end = isDryRun ? 'dry run: nothing was changed' : 'done';
   print(output === 'json' ? changeJson(change) : `${details()}${end}\n`);
   return CLI_EXIT.ok;

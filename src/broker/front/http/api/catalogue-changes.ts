@@ -41,7 +41,11 @@ const FORMS = {
     isFixed: z.boolean(),
     ...topicSettings,
   }),
-  topicKeep: z.object({ topic: z.string(), keepsUnconsumed: z.boolean() }),
+  topicKeep: z.object({
+    topic: z.string(),
+    keepsUnconsumed: z.boolean(),
+    confirmed: confirmedForm,
+  }),
   topicEdit: z.object({
     topic: z.string(),
     messageTypes: z.array(z.uint32()),
@@ -65,7 +69,12 @@ const FORMS = {
     ),
   }),
   topicDelete: z.object({ topic: z.string(), ids: idsForm, confirmed: confirmedForm }),
-  settingSet: z.object({ key: z.string(), value: z.string(), isDryRun: z.boolean() }),
+  settingSet: z.object({
+    key: z.string(),
+    value: z.string(),
+    isDryRun: z.boolean(),
+    confirmed: confirmedForm,
+  }),
   groupUnsubscribe: z.object({
     group: z.string(),
     topic: z.string(),

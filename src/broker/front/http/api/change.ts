@@ -54,5 +54,5 @@ const discard = discardCountsForm.extend({
 });
 
 export const confirmedForm = z
-  .object({ discards: z.array(discard), storedBeforeMs: count.optional() })
+  .object({ discards: z.array(discard), atMs: count.optional() })
   .optional();

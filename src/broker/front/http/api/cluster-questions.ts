@@ -107,9 +107,12 @@ function planQuestions({
       const { answer, silent } = await cluster.askAll({ kind: 'settingList' }, callMs);
       return { settings: answer.settings, silent };
     },
-    discardPlan: async ({ topic = '', maxRetentionMs }) => {
+    discardPlan: async ({ topic = '', maxRetentionMs, liteExpiryMs, minRetentionMs }) => {
       const [brokerGroup = ''] = cluster.groups;
-      const age = maxRetentionMs && { maxRetentionMs: Number(maxRetentionMs) };
+      const limits = Object.entries({ maxRetentionMs, liteExpiryMs, minRetentionMs }).flatMap(
+        ([name, ms]) => (ms ? [[name, Number(ms)] as const] : []),
+      );
+      const age = limits.length > 0 && { expiry: Object.fromEntries(limits) };
       const { kind: _, ...plan } = await cluster.ask(
         brokerGroup,
         { kind: 'discardPlan', topic, ...age },

@@ -1,13 +1,14 @@
 /** What retention would delete at once under another limit: its own decision, counted by topic and consumer group. */
 
 import type { SettingKey } from '../../../../protocol/cluster-settings.ts';
+import { type Discard, discardedCount } from '../../../../protocol/requests/discards.ts';
 import { PLAN_LISTED_MAX, type SettingPlan } from '../../../../protocol/requests/settings.ts';
-import type { DerivedState, QueueUnit } from '../../../../store/state/derived-state.ts';
 import { QueueCut } from '../../../../store/state/features/account/queue-cut.ts';
 import { Needs } from '../../../../store/state/features/keeping/needs.ts';
 import { RETENTION } from '../../../common/limits/retention.ts';
+import { discardOf, endsOf } from '../../core/consume/discards.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { backlogOf } from '../../messaging/retention/outlook-scan.ts';
+import { groupsConsuming } from '../../core/metadata/group-topics.ts';
 import { Pace } from '../../messaging/retention/pace.ts';
 import { findRemainder } from '../../messaging/retention/remainder.ts';
 import type { RetentionBounds } from '../../messaging/retention/retention.ts';
@@ -28,11 +29,13 @@ export const NO_DELETION: Deletions = {
 };
 
 export async function deletionPlan(
-  { clock, replica, settings, state, subscribers, time }: GroupContext,
+  context: GroupContext,
   bounds: RetentionBounds,
   key: SettingKey,
   value: string,
+  atMs = Math.floor(context.time.nowMs()),
 ): Promise<Deletions> {
+  const { clock, replica, settings, state, subscribers } = context;
   if (key !== 'retention-hours' && key !== 'retention-bytes') return NO_DELETION;
   const pace = new Pace(clock, RETENTION.queuesPerEntryMax);
   const decision = await decideLogStart({
@@ -40,16 +43,17 @@ export async function deletionPlan(
     // A member that is behind only delays the deletion.
     extent: { ...bounds(), removableBefore: state.appliedIndex },
     limits: retentionLimitsOf((each) => (each === key ? Number(value) : settings.get(each))),
-    nowMs: time.nowMs(),
+    nowMs: atMs,
     unpulledOffsets: () => subscribers.unpulledOffsets(Number.NEGATIVE_INFINITY),
     step: pace.step,
     findRemainder: (starts) => findRemainder({ replica, step: pace.step }, starts),
   });
-  if (decision === null) return NO_DELETION;
+  if (decision === null) return { ...NO_DELETION, planned: { atMs, discards: [] } };
   const { physicalOffset } = decision.start;
   const deletedBytes = Math.max(0, physicalOffset - state.logStart.offset);
   const all: Deletion[] = [];
-  for (const _ of findDeletions(state, decision, all)) await pace.step();
+  const discards: Discard[] = [];
+  for (const _ of findDeletions(context, decision, all, discards)) await pace.step();
   const rankOf = ({ group }: Deletion): number => (group === '' ? 0 : 1);
   all.sort((a, b) => rankOf(b) - rankOf(a) || b.messageCount - a.messageCount);
   return {
@@ -57,18 +61,20 @@ export async function deletionPlan(
     deletedCount: all.reduce((sum, each) => sum + (each.group === '' ? each.messageCount : 0), 0),
     deletions: all.slice(0, PLAN_LISTED_MAX),
     deletionCount: all.length,
+    planned: { atMs, discards },
   };
 }
 
-/** Adds the counts to `found`, and yields where the caller may pause. */
+/** Adds the counts to `found` and `discards`, and yields where the caller may pause. */
 function* findDeletions(
-  state: DerivedState,
+  context: GroupContext,
   { owing, start }: LogStartDecision,
   found: Deletion[],
+  discards: Discard[],
 ): Generator<void> {
+  const { state } = context;
   const offset = start.physicalOffset;
   const needs = new Needs(state.tables);
-  const isGone = (unit: QueueUnit) => unit.physicalOffset < offset;
   for (const row of state.tables.topics.all()) {
     const { topic, queueCount } = row.config;
     const isKept = needs.keeps(topic);
@@ -87,11 +93,14 @@ function* findDeletions(
       messageCount -= messages.filter(({ placedAt }) => placedAt < offset).length;
     if (messageCount <= 0) continue;
     found.push({ topic, group: '', messageCount });
-    for (const group of isKept ? [] : needs.readersOf(row)) {
-      if (group === null) continue;
-      const backlog = yield* backlogOf(state, needs, row, group, isGone);
-      if (backlog.messageCount > 0)
-        found.push({ topic, group, messageCount: backlog.messageCount });
+    if (isKept) continue;
+    const ends = endsOf(state, topic, (unit) => unit.physicalOffset >= offset);
+    for (const group of groupsConsuming(state, topic)) {
+      const discard = discardOf(context, { group, topic }, ends);
+      yield;
+      if (discardedCount(discard) === 0) continue;
+      discards.push(discard);
+      found.push({ topic, group, messageCount: discardedCount(discard) });
     }
   }
 }

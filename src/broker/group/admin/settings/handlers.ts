@@ -12,6 +12,7 @@ import {
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { worded } from '../../../../protocol/failures/reasons.ts';
 import { ACCOUNT_LIMITS } from '../../../../protocol/requests/account.ts';
+import { joinedPlan } from '../../../../protocol/requests/discards.ts';
 import type {
   SettingDescription,
   SettingPlan,
@@ -20,11 +21,13 @@ import type {
 import { OF_CLUSTER, settingRows } from '../../../../store/state/features/settings/settings.ts';
 import { detailsOf } from '../../../../store/state/tables/admin/formats.ts';
 import { quoted } from '../../../common/names.ts';
+import { countAtChange, requireConfirmed } from '../../core/consume/discards.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { type Handlers, read } from '../../core/leader/handlers.ts';
+import { type Handlers, read, type ServeContext } from '../../core/leader/handlers.ts';
 import { commandRecord, FeatureNotYet } from '../../core/leader/proposer.ts';
 import { topicNotFound } from '../../core/metadata/metadata.ts';
 import type { RetentionBounds } from '../../messaging/retention/retention.ts';
+import { askOthers } from '../../topology/management/discard-plans.ts';
 import { deletionPlan, NO_DELETION } from './deletion-plan.ts';
 
 export function settingHandlers(
@@ -32,13 +35,13 @@ export function settingHandlers(
   bounds: RetentionBounds,
 ): Handlers<'settingPut' | 'settingList'> {
   return {
-    settingPut: read(async (request) => ({
+    settingPut: read(async (request, call) => ({
       kind: 'settingPut',
       // A command asks every broker group at once, and each passes the change to the catalogue.
       plans: [
         await (request.isDryRun
-          ? put(context, bounds, request)
-          : context.locks.withLock('settings: change', () => put(context, bounds, request))),
+          ? put(context, bounds, request, call)
+          : context.locks.withLock('settings: change', () => put(context, bounds, request, call))),
       ],
     })),
     settingList: read(() => ({ kind: 'settings', settings: list(context) })),
@@ -49,16 +52,23 @@ async function put(
   context: GroupContext,
   bounds: RetentionBounds,
   request: SettingPutRequest,
+  call: ServeContext,
 ): Promise<SettingPlan> {
   const { groupId: brokerGroup, proposer, replica, settings, state, time } = context;
   const { key, value } = checked(context, request);
-  const { topic, actor = '' } = request;
+  const { confirmed, topic, actor = '' } = request;
   const topicNumber = topic === undefined ? OF_CLUSTER.topicNumber : state.topicNumber(topic);
   const recorded = state.rows(settingRows).get({ topicNumber, key })?.value ?? '';
   const before = String(settings.get(key, topic));
   const plan = { brokerGroup, before, wasRecorded: recorded !== '', ...NO_DELETION };
-  if (request.isDryRun) return { ...plan, ...(await deletionPlan(context, bounds, key, value)) };
+  const count = () => deletionPlan(context, bounds, key, value, confirmed?.atMs);
+  if (request.isDryRun) return { ...plan, ...(await count()) };
   if (recorded === value || (plan.wasRecorded && request.isIfUnrecorded)) return plan;
+  if (confirmed !== undefined) {
+    const others = await askOthers(context, { ...request, isDryRun: true }, call);
+    const parts = [...others.flatMap(({ plans }) => plans), await countAtChange(proposer, count)];
+    requireConfirmed(joinedPlan(parts)?.discards ?? [], confirmed.discards);
+  }
   const ofTopic = topic === undefined ? '' : ` --topic ${topic}`;
   const line = {
     atMs: time.nowMs(),

@@ -12,7 +12,11 @@ import {
   totalDiscards,
 } from '../../../../protocol/requests/discards.ts';
 import type { DerivedState, QueueUnit } from '../../../../store/state/derived-state.ts';
+import type { Proposer } from '../leader/proposer.ts';
 import type { GroupQueue } from '../messages/queues.ts';
+
+/** After this many counts the last one stands, so that steady rewinds in other topics cannot keep a change from happening. */
+const COUNT_ATTEMPTS_MAX = 3;
 
 interface Source {
   readonly groupId: string;
@@ -80,6 +84,23 @@ export function endsOf(
   return Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, queueId) =>
     state.firstMessage(topic, queueId, isKept),
   );
+}
+
+/**
+ * Counts with every reset and replay that precedes the change in the log, also those that are not applied yet. The caller
+ * must compare and propose in the turn in which this resolves.
+ */
+export async function countAtChange<T>(
+  { rewinds, totals }: Proposer,
+  count: () => Promise<T> | T,
+): Promise<T> {
+  for (let attempt = 1; ; attempt++) {
+    const { rewindCount } = totals;
+    // Their own callers handle a failure.
+    await Promise.allSettled(rewinds);
+    const counted = await count();
+    if (totals.rewindCount === rewindCount || attempt === COUNT_ATTEMPTS_MAX) return counted;
+  }
 }
 
 /**

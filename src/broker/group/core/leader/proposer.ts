@@ -64,12 +64,15 @@ function isRewind(command: Command): boolean {
 export class Proposer {
   /** The proposals with a rewind that are not applied yet. Retention cannot see those in the state. */
   readonly rewinds: Set<Promise<unknown>>;
+  /** How many of those there have been. */
+  readonly totals: { rewindCount: number };
   readonly #replica: Replica;
 
   /** @param parent the proposer that this one stands in for */
   constructor(replica: Replica, parent?: Proposer) {
     this.#replica = replica;
     this.rewinds = parent?.rewinds ?? new Set();
+    this.totals = parent?.totals ?? { rewindCount: 0 };
   }
 
   /** @throws LeadershipLost when this node may not serve. */
@@ -96,6 +99,7 @@ export class Proposer {
     const applied = this.proposeBatch(term, batch, onQueued);
     if (!records.some((each) => each.isRewind)) return applied;
     this.rewinds.add(applied);
+    this.totals.rewindCount++;
     return applied.finally(() => this.rewinds.delete(applied));
   }
 

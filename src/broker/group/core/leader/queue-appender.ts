@@ -163,6 +163,12 @@ export class QueueAppender {
     }
   }
 
+  exclusivelyAll<T>([first, ...rest]: readonly string[], act: () => Promise<T>): Promise<T> {
+    return first === undefined
+      ? act()
+      : this.exclusively(first, () => this.exclusivelyAll(rest, act));
+  }
+
   isAppending(topic: string): boolean {
     return this.#lanes.has(topic);
   }

@@ -29,7 +29,7 @@ import type {
 import { HOLDS } from '../../../common/limits/produce.ts';
 import { checkTopicName, liteHomeOf } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
-import { discardOf, endsOf, requireConfirmed } from '../../core/consume/discards.ts';
+import { countAtChange, discardOf, endsOf, requireConfirmed } from '../../core/consume/discards.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { type Reason, reasonFields } from '../../core/leader/account-fields.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
@@ -154,7 +154,8 @@ export class TopicPurger {
     const { proposer, state } = this.#context;
     requireTopic(state, request.topic);
     const { confirmed } = request;
-    if (confirmed) requireConfirmed(await discardsOf(this.#context, request), confirmed.discards);
+    const count = () => discardsOf(this.#context, request);
+    if (confirmed) requireConfirmed(await countAtChange(proposer, count), confirmed.discards);
     const cuts = cutsOf(state, request);
     const reason = { cause: 'purge', actor: request.actor } as const;
     const term = proposer.requireTerm();

@@ -14,7 +14,7 @@ import {
   liteHomeOf,
   topicOfLiteHome,
 } from '../../../common/names.ts';
-import { discardOfLeaving, requireConfirmed } from '../../core/consume/discards.ts';
+import { countAtChange, discardOfLeaving, requireConfirmed } from '../../core/consume/discards.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { timeAndActor } from '../../core/leader/account-fields.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
@@ -72,7 +72,6 @@ async function unsubscribe(
   );
   if (member !== undefined)
     throw brokerError('topicStillNamed', { clientId: member.clientId, group, topic });
-  // Nothing is awaited between the count and the proposal.
   const { state } = context;
   const topics = [topic, liteHomeOf(topic)];
   if (!isSubscribed(state, group, topic)) return [];
@@ -84,7 +83,7 @@ async function unsubscribe(
   const planned = confirmed
     .flatMap(({ discards }) => discards)
     .filter((each) => each.brokerGroup === context.groupId);
-  requireConfirmed(count(planned), planned);
+  requireConfirmed(await countAtChange(context.proposer, () => count(planned)), planned);
   await context.proposer.proposeCommand(term, {
     kind: 'groupLeave',
     group,

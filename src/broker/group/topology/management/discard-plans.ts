@@ -16,10 +16,11 @@ import {
 } from '../../../../protocol/requests/discards.ts';
 import { unreadCountOf } from '../../../../store/state/features/account/unconsumed-removals.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
-import { BrokerError } from '../../../common/broker-api.ts';
+import { type AnswerTo, BrokerError, type BrokerRequest } from '../../../common/broker-api.ts';
 import { checkGroupName, checkTopicName, liteHomeOf } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
 import {
+  countAtChange,
   discardOf,
   discardOfLeaving,
   endsOf,
@@ -32,24 +33,66 @@ import {
   ownTopicsOf,
   topicsConsumedBy,
 } from '../../core/metadata/group-topics.ts';
+import { expiringDiscards } from './expiry-discards.ts';
 
 type Question = Omit<DiscardPlanRequest, 'kind'>;
 
 export async function planDiscards(
   context: GroupContext,
   question: Question,
-  { remainingMs, signal }: ServeContext,
+  call: ServeContext,
 ): Promise<DiscardPlan> {
-  const { group, isLocal, maxRetentionMs, topic } = question;
+  const { expiry, group, isLocal, topic } = question;
   if (group === undefined) checkTopicName(topic ?? '');
   else checkGroupName(group);
-  const age = maxRetentionMs && {
-    storedBeforeMs: Math.max(0, Math.floor(context.time.nowMs()) - maxRetentionMs),
+  const time = expiry && { atMs: Math.floor(context.time.nowMs()) };
+  const { confirmed = { discards: [], ...time } } = question;
+  const fixed = { expiry, group, topic, confirmed };
+  const others = isLocal ? [] : await discardsElsewhere(context, fixed, call);
+  return {
+    ...confirmed,
+    discards: [...others, ...(await discardsHere(context, fixed, call.signal))],
   };
-  const { confirmed = { discards: [], ...age } } = question;
-  const request = { kind: 'discardPlan', group, topic, confirmed, isLocal: true } as const;
-  const others = isLocal ? [] : otherBrokerGroups(context);
-  const parts = await mapBounded(others, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
+}
+
+/** Compares again with this broker group's present count. Propose in the turn in which it resolves. @throws BrokerError forbidden */
+export type Recheck = () => Promise<void>;
+
+/** Does nothing for a request without a plan. @throws BrokerError forbidden */
+export async function requirePlanned(
+  context: GroupContext,
+  subject: DiscardSubject | null,
+  confirmed: DiscardPlan | undefined,
+  call: ServeContext,
+): Promise<Recheck> {
+  if (confirmed === undefined || subject === null) return async () => {};
+  const question = { ...subject, confirmed };
+  const others = await discardsElsewhere(context, question, call);
+  const isOfTopic = subject.group === undefined && subject.expiry === undefined;
+  return async () => {
+    const own = await countAtChange(context.proposer, () =>
+      discardsHere(context, question, call.signal),
+    );
+    requireConfirmed(
+      [...others, ...own],
+      confirmed.discards,
+      isOfTopic ? 'topicHasMore' : 'discardsMore',
+    );
+  };
+}
+
+async function discardsElsewhere(context: GroupContext, question: Question, call: ServeContext) {
+  const parts = await askOthers(context, { kind: 'discardPlan', ...question, isLocal: true }, call);
+  return parts.flatMap((part) => part.discards);
+}
+
+/** @throws BrokerError if one of the other broker groups does not answer */
+export function askOthers<R extends BrokerRequest>(
+  context: GroupContext,
+  request: R,
+  { remainingMs, signal }: ServeContext,
+): Promise<readonly AnswerTo<R>[]> {
+  return mapBounded(otherBrokerGroups(context), GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
     try {
       // The caller must still be there to hear which group is missing.
       return await context.brokerGroups().ask(brokerGroup, request, remainingMs / 2, signal);
@@ -58,33 +101,29 @@ export async function planDiscards(
       throw brokerError('groupSilent', { brokerGroup, why });
     }
   });
-  const discards = parts.flatMap((part) => part.discards);
-  const keep = (each: Discard) => {
-    if (discardedCount(each) > 0 || each.beforeOffset !== undefined) discards.push(each);
-  };
-  await forEachInSlices(context.clock, localDiscards(context, request), keep, signal);
-  return { ...confirmed, discards };
 }
 
-/** Does nothing for a request without a plan. @throws BrokerError forbidden */
-export async function requirePlanned(
+export async function discardsHere(
   context: GroupContext,
-  subject: DiscardSubject,
-  confirmed: DiscardPlan | undefined,
-  call: ServeContext,
-): Promise<void> {
-  if (confirmed === undefined) return;
-  const { discards } = await planDiscards(context, { ...subject, confirmed }, call);
-  const isOfTopic = subject.group === undefined && confirmed.storedBeforeMs === undefined;
-  requireConfirmed(discards, confirmed.discards, isOfTopic ? 'topicHasMore' : 'discardsMore');
+  question: Question,
+  signal?: AbortSignal,
+) {
+  const discards: Discard[] = [];
+  const keep = (each: Discard | null) => {
+    if (each !== null && (discardedCount(each) > 0 || each.beforeOffset !== undefined))
+      discards.push(each);
+  };
+  await forEachInSlices(context.clock, localDiscards(context, question), keep, signal);
+  return discards;
 }
 
-function* localDiscards(context: GroupContext, question: Question): Generator<Discard> {
+function* localDiscards(context: GroupContext, question: Question): Generator<Discard | null> {
   const { state } = context;
-  const { confirmed, group, topic = '' } = question;
+  const { confirmed, expiry, group, topic = '' } = question;
+  if (expiry !== undefined)
+    return yield* expiringDiscards(context, topic, expiry, confirmed?.atMs ?? context.time.nowMs());
   if (group === undefined) {
-    for (const each of [topic, liteHomeOf(topic)])
-      yield* ofTopic(context, each, confirmed?.storedBeforeMs);
+    for (const each of [topic, liteHomeOf(topic)]) yield* ofTopic(context, each);
     return;
   }
   if (state.group(group) === null) return;
@@ -96,22 +135,13 @@ function* localDiscards(context: GroupContext, question: Question): Generator<Di
   }
 }
 
-/** @param storedBeforeMs absent: the topic is deleted */
-function* ofTopic(
-  context: GroupContext,
-  topic: string,
-  storedBeforeMs?: number,
-): Generator<Discard> {
+function* ofTopic(context: GroupContext, topic: string): Generator<Discard> {
   const { groupId: brokerGroup, state } = context;
-  const ends = endsOf(
-    state,
-    topic,
-    (unit) => unit.storeTimestampMs >= (storedBeforeMs ?? Infinity),
-  );
+  const ends = endsOf(state, topic, () => false);
   for (const group of groupsConsuming(state, topic))
     yield discardOf(context, { group, topic }, ends);
   const found = state.tables.topics.get(topic);
-  if (found === null || storedBeforeMs !== undefined) return;
+  if (found === null) return;
   const kinds = [HOLD_KIND.delivery, HOLD_KIND.transaction, HOLD_KIND.parked];
   const heldCount = kinds.reduce((sum, kind) => sum + state.holds.count(topic, kind), 0);
   const waitingCount = unreadCountOf(state.tables, found);

@@ -32,6 +32,7 @@ import { fenced } from '../../core/metadata/item-ids.ts';
 import { groupNotFound } from '../../core/metadata/metadata.ts';
 import { shownQueues } from '../../core/metadata/shown-queues.ts';
 import { checkTakesDeadLetters } from '../catalogue/overrides.ts';
+import type { Recheck } from './discard-plans.ts';
 import { Topics } from './topics.ts';
 
 export class Groups {
@@ -80,13 +81,14 @@ export class Groups {
    * Deletes the consumer group itself last, so that an interrupted request can be repeated.
    * @returns whether the consumer group existed
    */
-  async delete(request: GroupDeleteRequest): Promise<boolean> {
+  async delete(request: GroupDeleteRequest, recheck?: Recheck): Promise<boolean> {
     const { group, withOffsets, withTopics, actor } = request;
     checkGroupName(group);
     return this.#context.locks.withLock(group, async () => {
       this.#requireNoConsumer(group);
       const context = fenced(this.#context, request);
       const { proposer, state, uses } = context;
+      await recheck?.();
       if (withTopics)
         for (const topic of ownTopicsOf(state, group))
           await new Topics(context).delete(topic, actor);

@@ -1,6 +1,7 @@
 /** The requests about topics and consumer groups. */
 
 import { isReplacement } from '../../../../client/with-ids.ts';
+import { expiryOf } from '../../../../protocol/requests/discards.ts';
 import type { Deleted } from '../../../../protocol/requests/item-changes.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { changed, decided, type Handler, type Handlers, read } from '../../core/leader/handlers.ts';
@@ -43,8 +44,10 @@ export function metadataHandlers(
       if (request.isDryRun === true) {
         return { kind: 'topicChanged', created: false, topic: topics.preview(request) };
       }
-      await requirePlanned(context, { topic: request.topic }, request.confirmed, call);
-      const created = await topics.change(request);
+      const before = request.confirmed && describeIfKnown(context, request.topic);
+      const expiring = before ? expiryOf(before, request) : null;
+      const recheck = await requirePlanned(context, expiring, request.confirmed, call);
+      const created = await topics.change(request, recheck);
       return { kind: 'topicChanged', created, topic: topics.describe(request.topic) };
     }),
     topicSet: read(async ({ topic, minRetentionMs }) => ({
@@ -57,9 +60,11 @@ export function metadataHandlers(
         const remove = async () => {
           const own = fenced(context, request);
           // A repeat must not be refused for what the other broker groups have yet to delete.
-          if (context.state.topic(topic) !== null)
-            await requirePlanned(context, { topic }, confirmed, call);
-          return new Topics(own).delete(topic, actor);
+          const subject = context.state.topic(topic) && { topic };
+          const recheck = await requirePlanned(context, subject, confirmed, call);
+          // A deletion that is plainly refused must not hold up sends.
+          await recheck();
+          return new Topics(own).delete(topic, actor, recheck);
         };
         return { kind: 'topicDeleted', ...(await outcomeOf(remove)) };
       },
@@ -118,9 +123,8 @@ function groupHandlers(context: GroupContext): Handlers<GroupKind> {
         const { confirmed, group } = request;
         const remove = async () => {
           requireSameItems(context, request);
-          if (context.state.group(group) !== null)
-            await requirePlanned(context, { group }, confirmed, call);
-          return groups.delete(request);
+          const subject = context.state.group(group) && { group };
+          return groups.delete(request, await requirePlanned(context, subject, confirmed, call));
         };
         return { kind: 'groupDeleted', ...(await outcomeOf(remove)) };
       },

@@ -40,6 +40,7 @@ import {
 } from '../../core/metadata/topic-settings.ts';
 import { chosenTypes } from '../../messaging/produce/message-type.ts';
 import { checkFixedCreation, fixedPlacement, withReservedName } from '../moves/create-fixed.ts';
+import type { Recheck } from './discard-plans.ts';
 import { periodCommands, untilOwnerKnows } from './period-change.ts';
 
 export class Topics {
@@ -66,7 +67,7 @@ export class Topics {
    * Applies all settings or none.
    * @returns whether the topic is new
    */
-  async change(change: TopicChangeRequest): Promise<boolean> {
+  async change(change: TopicChangeRequest, recheck?: Recheck): Promise<boolean> {
     const { state, proposer } = this.#context;
     const { topic } = change;
     checkTopicName(topic);
@@ -76,6 +77,7 @@ export class Topics {
     if (mayFix || hasPeriod) await this.#requireCatalogue(topic);
     const isNew = await this.#serialized(topic, async () => {
       const term = proposer.requireTerm();
+      await recheck?.();
       if (!mayFix || state.topic(topic) !== null) return this.#write(term, change, null);
       // An invalid change must not reserve the name.
       this.#commandsFor(change, null);
@@ -222,30 +224,33 @@ export class Topics {
    * Deletes the topic and its lite topics.
    * @returns whether the topic existed
    */
-  delete(topic: string, actor?: string): Promise<boolean> {
-    return this.#context.locks.withLock(liteHomeKey(topic), async () => {
-      await this.#deleteOne(liteHomeOf(topic), actor);
-      return this.#deleteOne(topic, actor);
+  delete(topic: string, actor?: string, recheck?: Recheck): Promise<boolean> {
+    const { appender, locks, state } = this.#context;
+    return locks.withLock(liteHomeKey(topic), () => {
+      const topics = [liteHomeOf(topic), topic].filter((each) => state.topic(each) !== null);
+      return appender.exclusivelyAll(topics, async () => {
+        await recheck?.();
+        let existed = false;
+        for (const each of topics) existed = (await this.#deleteOne(each, actor)) && each === topic;
+        return existed;
+      });
     });
   }
 
   async #deleteOne(topic: string, actor: string | undefined): Promise<boolean> {
-    const { state, proposer, appender, wakePulls } = this.#context;
-    if (state.topic(topic) === null) return false;
-    return appender.exclusively(topic, async () => {
-      const term = proposer.requireTerm();
-      await prepareTopicDeletion(this.#context, term, topic, actor);
-      const command = {
-        kind: 'topicDelete',
-        topic,
-        keepsFormerQueues: true,
-        ...timeAndActor(this.#context, actor),
-      } as const;
-      const result = await proposer.proposeCommand(term, command);
-      assert(result.kind === 'topicDeleted', 'a deletion has its own result');
-      wakePulls(topic);
-      return result.existed;
-    });
+    const { proposer, wakePulls } = this.#context;
+    const term = proposer.requireTerm();
+    await prepareTopicDeletion(this.#context, term, topic, actor);
+    const command = {
+      kind: 'topicDelete',
+      topic,
+      keepsFormerQueues: true,
+      ...timeAndActor(this.#context, actor),
+    } as const;
+    const result = await proposer.proposeCommand(term, command);
+    assert(result.kind === 'topicDeleted', 'a deletion has its own result');
+    wakePulls(topic);
+    return result.existed;
   }
 
   /** @throws BrokerError topicNotFound, illegalTopic */

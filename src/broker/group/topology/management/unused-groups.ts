@@ -15,6 +15,7 @@ import {
 } from '../../../../protocol/requests/unused-groups.ts';
 import type { DerivedState, GroupConfig } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
+import { hasFilter } from '../../../../store/state/features/consumers/member-filters.ts';
 import { popModes } from '../../../../store/state/features/consumers/pop-modes.ts';
 import { Needs } from '../../../../store/state/features/keeping/needs.ts';
 import { exclusiveGroups } from '../../../../store/state/features/lite/lite-choices.ts';
@@ -23,6 +24,7 @@ import { BrokerError } from '../../../common/broker-api.ts';
 import { DEFAULT_MAX_ATTEMPTS, GROUP_USE } from '../../../common/limits/metadata.ts';
 import { checkGroupName, retryTopicOf } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
+import { countAtChange, requireConfirmed } from '../../core/consume/discards.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { timeAndActor } from '../../core/leader/account-fields.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
@@ -30,6 +32,7 @@ import { prepareGroupDeletion } from '../../core/leader/stepwise-removal.ts';
 import { describeGroup, describeQueues } from '../../core/metadata/group-description.ts';
 import { groupsReading, ownTopicsOf, topicsConsumedBy } from '../../core/metadata/group-topics.ts';
 import { askAllNodes } from '../../messaging/activity/node-consumers.ts';
+import { discardsHere } from './discard-plans.ts';
 
 const WHY_KEPT: Readonly<Record<Exclude<UseVerdict, 'unused'>, string>> = {
   configured: 'it was created or configured by hand',
@@ -66,14 +69,20 @@ export class UnusedGroups {
    * @returns whether the group existed
    * @throws BrokerError forbidden, with the reason to keep it
    */
-  async prune({ group, unusedForMs, actor, acceptsLoss }: GroupPruneRequest): Promise<boolean> {
-    const { locks, proposer, state, uses } = this.#context;
+  async prune(request: GroupPruneRequest): Promise<boolean> {
+    const { acceptsLoss, actor, confirmed, group, unusedForMs } = request;
+    const { appender, groupId, locks, proposer, state, uses } = this.#context;
     checkGroupName(group);
     this.#checkRequest(unusedForMs);
     if (state.group(group) === null) return false;
     const term = proposer.requireTerm();
     const isConnected = await this.#isConnected(group);
     const decide = async (topics: readonly string[]): Promise<boolean> => {
+      if (confirmed !== undefined) {
+        const count = () => discardsHere(this.#context, { group, confirmed });
+        const own = confirmed.discards.filter(({ brokerGroup }) => brokerGroup === groupId);
+        requireConfirmed(await countAtChange(proposer, count), own);
+      }
       const config = state.group(group);
       if (config === null) return false;
       this.#requireSettled(group);
@@ -96,14 +105,9 @@ export class UnusedGroups {
     return locks.withLock(group, () =>
       uses.deleting(group, () => {
         const topics = ownTopicsOf(state, group);
-        return this.#withoutAppends(topics, () => decide(topics));
+        return appender.exclusivelyAll(topics, () => decide(topics));
       }),
     );
-  }
-
-  #withoutAppends<T>([first, ...rest]: readonly string[], act: () => Promise<T>): Promise<T> {
-    if (first === undefined) return act();
-    return this.#context.appender.exclusively(first, () => this.#withoutAppends(rest, act));
   }
 
   #checkRequest(unusedForMs: number): void {
@@ -169,6 +173,7 @@ export class UnusedGroups {
       unusedMs,
       isAutomatic: state.groupUse(group)?.isAutomatic === true,
       backlog,
+      ...(hasFilter(state.tables, group) && { isFiltered: true }),
     };
   }
 }

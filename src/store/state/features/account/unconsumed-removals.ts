@@ -206,15 +206,23 @@ export function closeTopicAccounts(tables: Tables, topic: Topic, occasion: Occas
   tables.topicAccounts.drop(topicNumber);
 }
 
-/** What {@link closeTopicAccounts} would record for a topic that no consumer group reads; 0 for any other. */
-export function unreadCountOf(tables: Tables, topic: Topic): number {
+/**
+ * What {@link closeTopicAccounts} would record for a topic that no consumer group reads; 0 for any other.
+ * @param ends by queue id: only the messages before these count
+ */
+export function unreadCountOf(
+  tables: Tables,
+  topic: Topic,
+  ends: readonly QueueOffset[] = [],
+): number {
   const { number: topicNumber } = topic;
   const isRead =
     tables.groupAccounts.groupsOf(topicNumber, '', 1).length > 0 ||
     unread(tables, topic).length === 0;
   return (isRead ? [] : queuesWithBacklog(tables, topicNumber)).reduce((sum, queueId) => {
     const { min, next } = tables.queues.range(topicNumber, queueId);
-    return sum + unfinished(tables, { topicNumber, group: NOBODY, queueId }, min, next).count;
+    const end = ends[queueId] ?? next;
+    return sum + unfinished(tables, { topicNumber, group: NOBODY, queueId }, min, end).count;
   }, 0);
 }
 

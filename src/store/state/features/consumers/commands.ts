@@ -21,6 +21,7 @@ import { endLetterRun } from '../dead-letters/letter-runs.ts';
 import { type DigestWords, defineCommand } from '../define-command.ts';
 import { raisePullEpoch } from './pull-epochs.ts';
 import { pulledQueues } from './pulled-queues.ts';
+import { skippedRetriesIn } from './skipped-retries.ts';
 
 const OUTCOME_CODE: Readonly<Record<HandleOutcome, number>> = { ok: 1, gone: 2, stale: 3 };
 
@@ -155,7 +156,25 @@ export const offsetSave = defineCommand(offsetSaveFormat, {
     if (stays) offsets.dropBefore(key, queueOffset);
     const account = known ?? tables.groupAccounts.rollOver(key);
     const occasion = cause === undefined ? null : occasionOf(tables, command, cause, place);
-    if (account !== null) countMoved(tables, key, account, moved, occasion);
+    if (account !== null) {
+      const skipped = occasion === null ? skippedRetriesIn(tables, key, topic, moved.passed) : null;
+      const count = moved.passed.count - (skipped?.count ?? 0);
+      countMoved(
+        tables,
+        key,
+        account,
+        skipped ? { ...moved, passed: { ...moved.passed, count } } : moved,
+        occasion,
+      );
+      if (skipped !== null)
+        countMoved(
+          tables,
+          key,
+          account,
+          { passed: skipped, rewoundCount: 0 },
+          occasionOf(tables, command, 'reset', place),
+        );
+    }
     if (cause === 'reset') raisePullEpoch(tables, key);
     if (cause === 'reset' || moved.rewoundCount > 0) endLetterRun(tables, group);
     return { kind: 'offsetSaved' };
