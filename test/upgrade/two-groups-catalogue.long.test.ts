@@ -95,7 +95,7 @@ test('groups of 0.2.0 keep what they have, and are told where they differ', opti
     match(await run('consume orders --group billing --max 1'), /kept/);
 
     await c.kill('n1', 'SIGTERM');
-    match(await run('user delete till --timeout 3s', undefined, 0), /till is deleted/);
+    match(await run('user delete till --timeout 3s', undefined, 7), /till is deleted/);
     await c.startNode('n1');
     await waitFor('the copy', async () => (/till/.test(await run('user list', c)) ? null : true));
   }),
