@@ -200,7 +200,7 @@ const MEMBERS: Members = { ...MESSAGE_MEMBERS, bodyBase64: [] };
 const HISTORY: ReadonlySet<string> = new Set(
   `apiVersion kind topic brokerGroup queueId queueOffset messageId attempt bornAt
   bornHost storedAt waitsFor waitsUntil deadLetterOf groups group letter attempts
-  reason lastClientId diedAt replayedAt`.split(/\s+/),
+  reason error lastClientId diedAt replayedAt`.split(/\s+/),
 );
 
 /** Refuses a misspelled member, which would change the message, and reports the unrelated ones. */

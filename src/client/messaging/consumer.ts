@@ -1,6 +1,7 @@
 /** Hands messages to an application, several at a time, and acknowledges those that it has processed. */
 import type { Clock } from '../../io/clock.ts';
 import { delay } from '../../io/pause.ts';
+import { checkAtLeast, type Warn } from './arguments.ts';
 import type { ReceivedMessage } from './messages.ts';
 import { isTransient, MessagingError } from './messaging-error.ts';
 
@@ -9,19 +10,28 @@ export type Handler = (message: ReceivedMessage) => Promise<void>;
 export interface ConsumerOptions {
   /** Messages processed at the same time. Default: 16. */
   readonly concurrency?: number;
+  readonly warn: Warn;
   readonly clock: Clock;
   readonly handle: Handler;
   readonly onHandlerError: (error: unknown, message: ReceivedMessage) => void;
 }
 
-type Receive = (count: number, signal: AbortSignal) => Promise<readonly ReceivedMessage[]>;
+export interface Delivery {
+  readonly message: ReceivedMessage;
+  /** The broker applies the consumer group's policy. @param retryMs the delay if the group has none */
+  fail(retryMs: number, error: string): Promise<void>;
+}
+
+type Receive = (count: number, signal: AbortSignal) => Promise<readonly Delivery[]>;
 
 const CONCURRENCY = 16;
 /** How often the invisibility of a message in process is renewed. */
 const RENEW_MS = 20_000;
 const INVISIBLE_MS = 60_000;
-/** RocketMQ's retry delays, by attempt. The last one applies to all later attempts. */
+/** RocketMQ's retry delays, by attempt, for a consumer group without a backoff. The last one applies to all later attempts. */
 const RETRY_MS = [10_000, 30_000, 60_000, 120_000, 180_000, 240_000, 300_000, 600_000] as const;
+/** A dead letter keeps less of it. */
+const ERROR_LENGTH_MAX = 1_000;
 const PAUSE_MS = 1_000;
 
 export class Consumer {
@@ -50,9 +60,9 @@ export class Consumer {
     try {
       while (!signal.aborted) {
         if (this.#working.size >= concurrency) await Promise.race(this.#working);
-        const messages = await this.#poll(concurrency - this.#working.size);
-        for (const message of messages) {
-          const work = this.#work(message).finally(() => this.#working.delete(work));
+        const deliveries = await this.#poll(concurrency - this.#working.size);
+        for (const delivery of deliveries) {
+          const work = this.#work(delivery).finally(() => this.#working.delete(work));
           this.#working.add(work);
         }
       }
@@ -62,7 +72,7 @@ export class Consumer {
   }
 
   /** Returns no messages if no node answers in time, or if the consumer stops. */
-  async #poll(count: number): Promise<readonly ReceivedMessage[]> {
+  async #poll(count: number): Promise<readonly Delivery[]> {
     const { signal } = this.#stopping;
     try {
       return await this.#receive(count, signal);
@@ -83,33 +93,46 @@ export class Consumer {
     }
   }
 
-  /** If the acknowledgement is lost, the message is redelivered, as after a failure. */
-  async #work(message: ReceivedMessage): Promise<void> {
+  /** The first decision about a message stands, whether the handler makes it or its outcome does. */
+  async #work({ fail, message }: Delivery): Promise<void> {
     const { clock, handle, onHandlerError } = this.#options;
+    // A renewal replaces the receipt handle, so the next call waits for it.
     let renewing: Promise<void> = Promise.resolve();
-    let timer = clock.setTimer(RENEW_MS, renew);
-    function renew(): void {
-      renewing = ignoringErrors(message.comeAgainAfter(INVISIBLE_MS));
+    let decision: Promise<void> | null = null;
+    const renew = (): void => {
+      renewing = renewing.then(() => this.#reported(message.comeAgainAfter(INVISIBLE_MS)));
       timer = clock.setTimer(RENEW_MS, renew);
-    }
-    let isDone = false;
+    };
+    let timer = clock.setTimer(RENEW_MS, renew);
+    const decide = (call: () => Promise<void>): Promise<void> => {
+      timer.cancel();
+      decision ??= renewing.then(call);
+      return decision;
+    };
+    const ack = () => decide(message.ack);
+    const comeAgainAfter = async (ms: number): Promise<void> => {
+      checkAtLeast('the time of comeAgainAfter', ms, 0);
+      await decide(() => message.comeAgainAfter(ms));
+    };
+    let outcome = message.ack;
     try {
-      await handle(message);
-      isDone = true;
+      await handle({ ...message, ack, comeAgainAfter });
     } catch (error) {
       onHandlerError(error, message);
+      const retryMs = RETRY_MS[Math.min(message.attempt, RETRY_MS.length) - 1] ?? RETRY_MS[0];
+      outcome = () => fail(retryMs, String(error).slice(0, ERROR_LENGTH_MAX) || 'unknown');
     }
-    timer.cancel();
-    await renewing;
-    const retryMs = RETRY_MS[Math.min(message.attempt, RETRY_MS.length) - 1] ?? RETRY_MS[0];
-    await ignoringErrors(isDone ? message.ack() : message.comeAgainAfter(retryMs));
+    await this.#reported(decide(outcome));
   }
-}
 
-async function ignoringErrors(call: Promise<void>): Promise<void> {
-  try {
-    await call;
-  } catch (error) {
-    if (!(error instanceof MessagingError)) throw error;
+  /** A call that fails costs only a redelivery. */
+  async #reported(call: Promise<void>): Promise<void> {
+    try {
+      await call;
+    } catch (error) {
+      if (!(error instanceof MessagingError)) throw error;
+      const why = error.code === null ? 'no node answered' : `code ${error.code}`;
+      this.#options.warn(`A message may come again, because a call about it failed: ${why}`);
+    }
   }
 }

@@ -55,7 +55,7 @@ export interface ReceivedMessage extends MessageContent {
   readonly attempt: number;
   /** Marks the message as consumed for this consumer group. */
   ack(): Promise<void>;
-  /** Redelivers the message after this time. Also extends the time for processing it. */
+  /** Redelivers the message after this time. After `receive`, it also extends the time for processing it. */
   comeAgainAfter(ms: number): Promise<void>;
 }
 

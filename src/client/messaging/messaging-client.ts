@@ -13,7 +13,7 @@ import {
   checkSubscription,
   type Warn,
 } from './arguments.ts';
-import { Consumer, type Handler } from './consumer.ts';
+import { Consumer, type Delivery, type Handler } from './consumer.ts';
 import {
   contentOf,
   type MessageContent,
@@ -26,6 +26,7 @@ import {
 } from './messages.ts';
 import type { Answer, ChannelOptions } from './node-channel.ts';
 import { Routes } from './routes.ts';
+import { SendOrder } from './send-order.ts';
 import { type Decision, TransactionAnswers } from './transaction-answers.ts';
 
 export interface MessagingOptions extends ChannelOptions {
@@ -64,6 +65,7 @@ export class MessagingClient {
   readonly #options: MessagingOptions;
   readonly #routes: Routes;
   readonly #consumers = new Set<Consumer>();
+  readonly #order = new SendOrder();
   readonly #transactionAnswers: TransactionAnswers;
 
   constructor(options: MessagingOptions) {
@@ -76,14 +78,24 @@ export class MessagingClient {
     });
   }
 
-  /** Resolves when a majority of the nodes has the message on disk. @throws MessagingError */
+  /**
+   * Resolves when a majority of the nodes has the message on disk. Messages of one message group are stored in the order of
+   * the calls. @throws MessagingError
+   */
   async send(message: NewMessage): Promise<Receipt> {
-    const { messageId, entry } = await this.#send(message, false);
+    const prepare = () => this.#prepare(message, false);
+    const { messageId, entry } = await (message?.messageGroup == null
+      ? prepare()()
+      : this.#order.run(`${message.topic} ${message.messageGroup}`, prepare));
     return { messageId, recallHandle: entry?.recallHandle || null };
   }
 
   /** @throws MessagingError */
   async receive(options: ReceiveOptions): Promise<readonly ReceivedMessage[]> {
+    return (await this.#receive(options)).map(({ message }) => message);
+  }
+
+  async #receive(options: ReceiveOptions): Promise<readonly Delivery[]> {
     checkSubscription(options, this.#options.warn);
     const { topic, group, signal, invisibleMs = INVISIBLE_MS } = options;
     const waitMs = Number(options.waitMs ?? WAIT_MS);
@@ -121,29 +133,25 @@ export class MessagingClient {
     const { clock, onHandlerError, warn } = this.#options;
     checkSubscription(subscription, warn);
     const consumer = new Consumer(
-      (count, signal) => this.receive({ ...subscription, count, signal }),
-      { ...subscription, clock, onHandlerError, handle },
+      (count, signal) => this.#receive({ ...subscription, count, signal }),
+      { ...subscription, clock, onHandlerError, handle, warn },
     );
     this.#consumers.add(consumer);
     return consumer;
   }
 
   /**
-   * The message is delivered if `work` returns true, and never if it returns false or fails. If the process dies
-   * before that, the question goes to {@link answerTransactions}.
+   * The message is delivered if `work` returns true, and never if it returns false. If it throws, the database may have
+   * committed all the same. Then, and if the process dies, the question goes to {@link answerTransactions}.
    */
   async transaction(message: NewMessage, work: () => Promise<boolean>): Promise<boolean> {
-    const { messageId, entry } = await this.#send(message, true);
+    const { messageId, entry } = await this.#prepare(message, true)();
+    const outcome: unknown = await work();
+    // The string 'rollback', which `decide` uses, would otherwise count as true.
+    const isDone = outcome === 'rollback' ? false : (outcome as boolean);
+    if (outcome === undefined) this.#options.warn(NO_OUTCOME);
     const about = { topic: message.topic, messageId };
-    let isDone = false;
-    try {
-      const outcome: unknown = await work();
-      // The string 'rollback', which `decide` uses, would otherwise count as true.
-      isDone = outcome === 'rollback' ? false : (outcome as boolean);
-      if (outcome === undefined) this.#options.warn(NO_OUTCOME);
-    } finally {
-      await this.#end(about, entry?.transactionId ?? '', isDone ? 'commit' : 'rollback');
-    }
+    await this.#end(about, entry?.transactionId ?? '', isDone ? 'commit' : 'rollback');
     return isDone;
   }
 
@@ -162,17 +170,20 @@ export class MessagingClient {
     this.#routes.close();
   }
 
-  async #send(message: NewMessage, isTransactional: boolean) {
+  /** @returns the send, which no later change of the message object affects */
+  #prepare(message: NewMessage, isTransactional: boolean) {
     const messageId = this.#options.newId();
     const checked = checkedMessage(message, this.#options.warn);
     const request = { messages: [wireMessageOf(checked, messageId, isTransactional)] };
-    const answer = await this.#routes.call(message.topic, async (channel, _place, limits) => {
-      const { status, entries } = await channel.call<SendAnswer>('sendMessage', request, limits);
-      // The message's own status is more specific.
-      return { status: entries[0]?.status ?? status, entry: entries[0] };
-    });
-    // The repeat of a once key gets the id of the first message.
-    return { messageId: answer.entry?.messageId || messageId, entry: answer.entry };
+    return async () => {
+      const answer = await this.#routes.call(checked.topic, async (channel, _place, limits) => {
+        const { status, entries } = await channel.call<SendAnswer>('sendMessage', request, limits);
+        // The message's own status is more specific.
+        return { status: entries[0]?.status ?? status, entry: entries[0] };
+      });
+      // The repeat of a once key gets the id of the first message.
+      return { messageId: answer.entry?.messageId || messageId, entry: answer.entry };
+    };
   }
 
   async #end(
@@ -195,7 +206,7 @@ export class MessagingClient {
     );
   }
 
-  #received(message: WireMessage, group: string): ReceivedMessage {
+  #received(message: WireMessage, group: string): Delivery {
     const content = contentOf(message);
     const { id: messageId, topic } = content;
     const about = { group: { name: group }, topic: { name: topic } };
@@ -204,15 +215,16 @@ export class MessagingClient {
       const entries = [{ messageId, receiptHandle }];
       await this.#call(topic, 'ackMessage', { ...about, entries });
     };
-    const comeAgainAfter = async (ms: number): Promise<void> => {
+    const change = async (ms: number, failure?: string): Promise<void> => {
       checkAtLeast('the time of comeAgainAfter', ms, 0);
       const invisibleDuration = msToWireTime(ms);
-      const request = { ...about, messageId, receiptHandle, invisibleDuration };
+      const request = { ...about, messageId, receiptHandle, invisibleDuration, failure };
       const answer = await this.#call(topic, 'changeInvisibleDuration', request);
       if ('receiptHandle' in answer) receiptHandle = String(answer.receiptHandle);
     };
     const attempt = message.systemProperties?.deliveryAttempt ?? 1;
-    return { ...content, attempt, ack, comeAgainAfter };
+    const comeAgainAfter = (ms: number) => change(ms);
+    return { message: { ...content, attempt, ack, comeAgainAfter }, fail: change };
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * The nodes that serve a topic, refreshed every 30 s and when all of them fail. Calls go to them in turn; a failed call
- * tries the next node until its deadline.
+ * tries the next node until its deadline. Any node that a route has named can be asked for routes, so the seeds may die.
  */
 import type { Clock } from '../../io/clock.ts';
 import { delay } from '../../io/pause.ts';
@@ -14,6 +14,8 @@ const ROUTE_AGE_MS_MAX = 30_000;
 const ATTEMPT_MS_MAX = 3_000;
 /** The pause after all nodes have failed once. */
 const ROUND_PAUSE_MS = 200;
+/** Nodes that are remembered beside the seeds, to be asked for routes. */
+const MET_COUNT_MAX = 16;
 
 export interface Place {
   readonly address: string;
@@ -36,11 +38,17 @@ interface KnownRoute {
   readonly untilMs: number;
 }
 
+interface RouteAnswer extends Answer {
+  readonly messageQueues: readonly MessageQueue[];
+}
+
 export class Routes {
   readonly #options: RoutesOptions;
   readonly #channels = new Map<string, NodeChannel>();
   readonly #known = new Map<string, KnownRoute>();
   readonly #renewals = new Map<string, Promise<readonly Place[]>>();
+  /** The node that gave the last route, the nodes of that route, and those of earlier ones. */
+  #met: readonly string[] = [];
   #rotation = 0;
 
   constructor(options: RoutesOptions) {
@@ -52,7 +60,10 @@ export class Routes {
     const known = this.#known.get(topic);
     if (known !== undefined && nowMs < known.untilMs) return known.places;
     const deadline = { deadlineAtMs: this.#options.clock.wallMs() + this.#options.timeoutMs };
-    const places = this.#untilAnswered(deadline, () => this.#ask(topic, deadline));
+    const places =
+      known === undefined
+        ? this.#untilAnswered(deadline, () => this.#ask(topic, deadline))
+        : known.places.then((old) => this.#renewed(topic, old, deadline));
     this.#known.set(topic, { places, untilMs: nowMs + ROUTE_AGE_MS_MAX });
     try {
       return await places;
@@ -103,7 +114,7 @@ export class Routes {
     this.#channels.clear();
   }
 
-  /** Fetches the route again: after a failover, other nodes serve the topic. Calls that fail together share one query. */
+  /** Fetches the route again, and keeps the old one if no node tells it. Calls that fail together share one query. */
   #renewed(topic: string, old: readonly Place[], deadline: CallLimits): Promise<readonly Place[]> {
     const renewal =
       this.#renewals.get(topic) ??
@@ -121,25 +132,20 @@ export class Routes {
 
   async #ask(topic: string, deadline: CallLimits): Promise<readonly Place[] | MessagingError> {
     const request = { topic: { name: topic } };
-    const answer = await this.#round(
-      this.#options.seeds,
-      deadline,
-      ATTEMPT_MS_MAX,
-      (address, limits) =>
-        this.channelTo(address).call<Answer & { readonly messageQueues: readonly MessageQueue[] }>(
-          'queryRoute',
-          this.#options.namesAccessPoint
-            ? { ...request, endpoints: endpointsOf(address) }
-            : request,
-          limits,
-        ),
-    );
+    const { keepsToSeeds, namesAccessPoint, seeds } = this.#options;
+    const asked = [...new Set([...this.#met, ...seeds])];
+    const answer = await this.#round(asked, deadline, ATTEMPT_MS_MAX, async (address, limits) => {
+      const query = namesAccessPoint ? { ...request, endpoints: endpointsOf(address) } : request;
+      const route = await this.channelTo(address).call<RouteAnswer>('queryRoute', query, limits);
+      return { ...route, address };
+    });
     if (answer instanceof MessagingError) return answer;
     const places = answer.messageQueues.flatMap((queue) => {
       const [address] = queue.broker?.endpoints?.addresses ?? [];
       return address === undefined ? [] : [{ address: `${address.host}:${address.port}`, queue }];
     });
-    const { keepsToSeeds, seeds } = this.#options;
+    const met = [answer.address, ...places.map(({ address }) => address), ...this.#met];
+    this.#met = [...new Set(met)].slice(0, MET_COUNT_MAX);
     const near = keepsToSeeds ? places.filter(({ address }) => seeds.includes(address)) : [];
     if (near.length > 0) return near;
     return places.length > 0
@@ -155,7 +161,11 @@ export class Routes {
       const outcome = await tryAll(round);
       if (!(outcome instanceof MessagingError)) return outcome;
       if (this.#isFinal(outcome, deadline)) throw outcome;
-      await delay(this.#options.clock, ROUND_PAUSE_MS, deadline.signal ?? NEVER);
+      await delay(
+        this.#options.clock,
+        ROUND_PAUSE_MS,
+        deadline.signal ?? new AbortController().signal,
+      );
     }
   }
 
@@ -166,8 +176,9 @@ export class Routes {
     attemptMs: number,
     attempt: (target: Target, limits: CallLimits) => Promise<Response>,
   ): Promise<Response | MessagingError> {
-    const { deadlineAtMs, signal = NEVER } = deadline;
+    const { deadlineAtMs, signal } = deadline;
     for (let at = 0; ; at++) {
+      signal?.throwIfAborted();
       const attemptAtMs = Math.min(deadlineAtMs, this.#options.clock.wallMs() + attemptMs);
       // The list is never empty.
       const outcome = await attempt(targets[at]!, { deadlineAtMs: attemptAtMs, signal }).then(
@@ -175,7 +186,7 @@ export class Routes {
         messagingErrorOf,
       );
       if (!(outcome instanceof MessagingError)) return outcome;
-      signal.throwIfAborted();
+      signal?.throwIfAborted();
       if (at === targets.length - 1 || this.#isFinal(outcome, deadline)) return outcome;
     }
   }
@@ -193,7 +204,6 @@ function endpointsOf(address: string): object {
 }
 
 const [IPV4, DOMAIN_NAME] = [1, 3];
-const NEVER = new AbortController().signal;
 
 export interface CallTimes {
   readonly timeoutMs?: number;

@@ -334,6 +334,8 @@ function Letter({
 }
 
 function deathText(death: NonNullable<LetterView['death']>, { letters }: Words): string {
-  const { attempts, clientId, reason } = death;
-  return letters.death(letters.reasons[reason], attempts, clientId);
+  const { attempts, clientId, error, reason } = death;
+  const why =
+    error === undefined ? letters.reasons[reason] : `${letters.reasons[reason]} (${error})`;
+  return letters.death(why, attempts, clientId);
 }

@@ -176,6 +176,8 @@ export interface ChangeInvisibleDurationRequest {
   readonly messageId: string;
   /** Set by lite consumers. */
   readonly suspend?: boolean;
+  /** Set by our own client. */
+  readonly failure?: string;
 }
 
 /** A protobuf `oneof`: only the field that is set is an own property. */

@@ -165,6 +165,8 @@ export const changeInvisible = defineRequest('changeInvisible', 13, {
     isSuspended: field(5, optional(flag)),
     /** The client cannot be told its group's list of retry delays, so the leader applies it to a push delivery. */
     lacksDelayList: field(6, optional(flag)),
+    /** The handler has failed with this error. The consumer group's attempts and delays apply, as to a push delivery. */
+    failure: field(7, optional(text)),
   },
   answer: answer('invisibleChanged', 13, { handle: field(1, text) }),
   routeBy: 'issuer',

@@ -33,6 +33,8 @@ const death = {
   reason: field(5, word(DEATH_REASONS, 'expired')),
   /** The consumer of the last delivery. */
   clientId: field(6, text),
+  /** The beginning of the handler's error, if its client reports it. */
+  error: field(7, optional(text)),
 };
 export type Death = ValueOf<typeof death>;
 

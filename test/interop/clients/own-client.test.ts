@@ -1,13 +1,21 @@
 /** The client of this package, as an application uses it, against real processes. */
-import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
 import { connect } from '../../../src/bin/library.ts';
 import { type Cluster, startCluster } from '../../../src/bin/testing.ts';
 import { extent } from '../../extent.ts';
 import { beginOwning } from '../helpers/deadline.ts';
+import { mqRaft } from '../helpers/dev-process.ts';
 import { runExample } from '../helpers/example.ts';
 import { waitFor } from '../helpers/test-cluster.ts';
+
+function first(mq: ReturnType<typeof connect>, about: { topic: string; group: string }) {
+  return waitFor(
+    'a message',
+    async () => (await mq.receive({ ...about, waitMs: 1_000 }))[0] ?? null,
+  );
+}
 
 suite('the client of this package', { timeout: 280_000 }, () => {
   let cluster: Cluster;
@@ -98,6 +106,81 @@ suite('the client of this package', { timeout: 280_000 }, () => {
     });
     deepEqual(message?.keys, ['T-1']);
     await message?.ack();
+  });
+
+  test('given one address, it goes on when that node dies', async (t) => {
+    const { endpoint, name } = cluster.nodes[0]!;
+    const mq = connect(endpoint);
+    t.after(() => mq.close());
+    await mq.send({ topic: 'before', body: 'x' });
+    await cluster.kill(name);
+    t.after(() => cluster.restart(name));
+    await mq.send({ topic: 'after', body: 'y' });
+    equal((await first(mq, { topic: 'after', group: 'g' })).body.toString(), 'y');
+  });
+
+  test('a handler that asks for its message again is not overruled by its return', async (t) => {
+    const mq = connect(cluster.endpoint);
+    t.after(() => mq.close());
+    await mq.send({ topic: 'again', body: 'x' });
+    const attempts: number[] = [];
+    mq.consume({ topic: 'again', group: 'g' }, async (message) => {
+      if (attempts.push(message.attempt) === 1) void message.comeAgainAfter(100);
+    });
+    await waitFor('the second attempt', async () => attempts.length === 2 || null);
+    deepEqual(attempts, [1, 2]);
+  });
+
+  test('a transaction whose work throws is decided by the check', async (t) => {
+    const mq = connect(cluster.endpoint);
+    t.after(() => mq.close());
+    const work = () => Promise.reject(new Error('no answer to COMMIT'));
+    await rejects(mq.transaction({ topic: 'unsure', body: 'x' }, work), /COMMIT/);
+    mq.answerTransactions(['unsure'], async () => 'commit');
+    equal((await first(mq, { topic: 'unsure', group: 'g' })).body.toString(), 'x');
+  });
+
+  test("failures follow the consumer group's policy, and the dead letter has the error", async (t) => {
+    const mq = connect(cluster.endpoint);
+    t.after(() => mq.close());
+    const run = async (...args: string[]) => {
+      const end = await mqRaft(t, '.', ...args, '--namesrv', cluster.nameServers, '-o', 'json');
+      equal(end.code, 0, end.stderr);
+      return end.stdout;
+    };
+    // The client's own delays for as many attempts would take an hour.
+    await run('group', 'create', 'strict', '--attempts', '12', '--backoff', '10ms..20ms');
+    await mq.send({ topic: 'poison', body: 'x' });
+    const warnings = t.mock.method(process, 'emitWarning', () => {});
+    mq.consume({ topic: 'poison', group: 'strict' }, () =>
+      Promise.reject(new RangeError('no\nrate')),
+    );
+    await waitFor('the last attempt', async () => warnings.mock.callCount() === 12 || null);
+    const text = await waitFor(
+      'the letter',
+      async () => (await run('dlq', 'list', 'strict')) || null,
+    );
+    const { attempts, error, reason } = JSON.parse(text);
+    deepEqual([attempts, reason], [12, 'failed']);
+    match(error, /^RangeError: no.+rate$/);
+  });
+
+  test('sends of a message group keep the order of the calls, and none follows a failed one', async (t) => {
+    const mq = connect(cluster.endpoint);
+    t.after(() => mq.close());
+    const warnings = t.mock.method(process, 'emitWarning');
+    const sent = Array.from({ length: 40 }, (_, at) => String(at));
+    const send = (body: string) => mq.send({ topic: 'ledger', messageGroup: 'a', body });
+    const others = sent.map((body) => mq.send({ topic: 'beside', body }));
+    // The broker refuses an empty body.
+    const ends = await Promise.allSettled([...sent, '', 'overtaker'].map(send));
+    await Promise.all(others);
+    deepEqual(ends.map(({ status }) => status).slice(-3), ['fulfilled', 'rejected', 'rejected']);
+    await send('last');
+    const got: string[] = [];
+    mq.consume({ topic: 'ledger', group: 'g' }, async ({ body }) => void got.push(body.toString()));
+    await waitFor('the last message', async () => got.includes('last') || null);
+    deepEqual([got, warnings.mock.callCount()], [[...sent, 'last'], 0]);
   });
 
   test('an address that is none is refused at once', () => {

@@ -45,6 +45,7 @@ export async function changeInvisibleDuration(
       handle: request.receiptHandle,
       invisibleMs,
       ...(request.suspend === true && { isSuspended: true }),
+      ...(request.failure && { failure: request.failure }),
       ...(isNodeClient(caller.software) && { lacksDelayList: true }),
     },
     context,

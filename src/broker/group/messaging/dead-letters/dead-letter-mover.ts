@@ -9,7 +9,7 @@ import { assert } from '../../../../base/assert.ts';
 import type { Term } from '../../../../base/units.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
 import { deadLetterOf } from '../../../../protocol/message-contents.ts';
-import type { DeathReason } from '../../../../protocol/requests/dead-letters.ts';
+import type { Death, DeathReason } from '../../../../protocol/requests/dead-letters.ts';
 import type {
   GroupConfig,
   HandleOutcome,
@@ -54,7 +54,7 @@ export class DeadLetterMover {
   }
 
   /** Moves the message on behalf of the holder of the delivery. */
-  async move(name: DeliveryName, reason: DeathReason): Promise<HandleOutcome> {
+  async move(name: DeliveryName, reason: DeathReason, error?: string): Promise<HandleOutcome> {
     const { locks, proposer, replica } = this.#context;
     return locks.withLock(keyOf(name), async () => {
       const term = proposer.requireTerm();
@@ -63,7 +63,7 @@ export class DeadLetterMover {
       const message = await this.#read(name);
       return message === null
         ? 'gone'
-        : this.#moveLocked(term, name, message, { inFlight, reason });
+        : this.#moveLocked(term, name, message, { inFlight, reason, ...(error && { error }) });
     });
   }
 
@@ -96,7 +96,7 @@ export class DeadLetterMover {
     term: Term,
     name: DeliveryName,
     message: StoredMessage,
-    { inFlight, reason }: { readonly inFlight: InFlight; readonly reason: DeathReason },
+    { inFlight, ...cause }: { readonly inFlight: InFlight } & Pick<Death, 'reason' | 'error'>,
   ): Promise<HandleOutcome> {
     const { appender, counters, metadata, replica, storeHost, time, wake } = this.#context;
     const { group, topic, queueId, queueOffset, deliveryId } = name;
@@ -104,7 +104,7 @@ export class DeadLetterMover {
     const config = replica.state.group(group) ?? { group, deadLetterTopic: null };
     const target = (await metadata.deadLetterTopic(deadLetterTopicOf(config))).topic;
     const { attempt: attempts, clientId } = inFlight;
-    const death = { group, topic, queueId, queueOffset, attempts, reason, clientId };
+    const death = { group, topic, queueId, queueOffset, attempts, clientId, ...cause };
     const note = {
       kind: 'originalNote',
       topic,

@@ -3,7 +3,8 @@
  *
  * A push consumer uses this to report a failure and to schedule the retry; after the last attempt the message becomes a
  * dead letter at once. Push deliveries are recognised by their automatic renewal, which makes prolonging pointless. A
- * simple or POP consumer may mean either, so its change is a failure only if it outlives the new time (suspects.ts).
+ * simple or POP consumer may mean either, so its change is a failure only if it outlives the new time (suspects.ts). Our
+ * own client says when it means a failure.
  *
  * A lite consumer may postpone a message instead (`suspend`), which does not count as an attempt.
  *
@@ -50,8 +51,9 @@ export class ChangeInvisible {
     const prolonged = { ...handle, deliveryId: prolongedOf(handle.deliveryId) };
     try {
       const isSuspended = request.isSuspended === true;
-      if (!isSuspended && this.#isLastFailure(handle)) {
-        const outcome = await this.#deadLetterMover.move(handle, 'failed');
+      const { failure } = request;
+      if (!isSuspended && this.#isLastFailure(handle, failure !== undefined)) {
+        const outcome = await this.#deadLetterMover.move(handle, 'failed', failure);
         if (outcome !== 'ok') throw noLongerInFlight(outcome);
         return handleOf(state, successor);
       }
@@ -63,13 +65,15 @@ export class ChangeInvisible {
         const givesBack =
           inFlight.autoRenew ||
           isSuspended ||
+          failure !== undefined ||
           request.invisibleMs === 0 ||
           isGivenBack(handle.deliveryId);
         const next = givesBack ? successor : prolonged;
         const change = { newDeliveryId: next.deliveryId, isSuspended };
         const isRetryOfPush = request.lacksDelayList === true && inFlight.autoRenew && !isSuspended;
-        const retry = isRetryOfPush ? state.group(group)?.retry : null;
-        const listedMs = retry?.delaysMs && retryDelayMs(retry, inFlight.attempt - 1);
+        const retry = state.group(group)?.retry;
+        const isByGroup = failure !== undefined || (isRetryOfPush && retry?.delaysMs !== undefined);
+        const listedMs = isByGroup && retry ? retryDelayMs(retry, inFlight.attempt - 1) : null;
         await this.#propose(handle, change, listedMs ?? request.invisibleMs);
         return handleOf(state, next);
       });
@@ -78,11 +82,12 @@ export class ChangeInvisible {
     }
   }
 
-  #isLastFailure(handle: ReceiptHandle): boolean {
+  #isLastFailure(handle: ReceiptHandle, isReported: boolean): boolean {
     const { state } = this.#context;
     const inFlight = deliveryOf(state, handle);
     const group = state.group(handle.group);
-    if (typeof inFlight === 'string' || group === null || !inFlight.autoRenew) return false;
+    if (typeof inFlight === 'string' || group === null) return false;
+    if (!inFlight.autoRenew && !isReported) return false;
     // An earlier attempt may yet be given back (suspects.ts).
     if (inFlight.doubts !== undefined) return false;
     return isExhausted(nextAttemptOf(inFlight), group, handle.topic === deadLetterTopicOf(group));
