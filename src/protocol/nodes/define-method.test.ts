@@ -105,6 +105,7 @@ const classic = {
   homes: [{ name: 'b', positions: [1] }],
   zone: 'z',
   relayedHomes: [{ name: 'c', positions: [0] }],
+  isLeaving: true,
 };
 const registration = {
   ...broker,
