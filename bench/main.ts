@@ -8,6 +8,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { owning } from '../test/interop/helpers/owner.ts';
 import { measureFeatures } from './features/features.ts';
 import { printSection, writeSection } from './markdown.ts';
+import { measureOverload } from './overload.ts';
 import { Comparison, type Plan, STAGES } from './peers/comparison.ts';
 import { SYSTEM_NAMES, startSystems } from './peers/systems.ts';
 import { ratiosToNats, sectionsOf } from './peers/tables.ts';
@@ -21,7 +22,13 @@ import {
 
 const RUN_TIMEOUT_MS = 3_600_000;
 
+if (process.argv.includes('--overload')) {
+  await measureOverload();
+  process.exit();
+}
+
 const command = new Command('npm run bench --')
+  .option('--overload', 'offer more than mq-raft can carry instead; it has its own --help')
   .option('--write', 'put the tables into the manual')
   .option(
     '--only <systems>',
