@@ -7,7 +7,7 @@
  */
 import { assert } from './assert.ts';
 
-const HELD_PER_FREE = 4;
+export const HELD_PER_FREE = 4;
 /** The part of its bound that `largestHolders` frees, so that its walk is rare. */
 const SHED_DIVISOR = 32;
 /** The heap that an empty decoded message takes. */

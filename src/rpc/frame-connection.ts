@@ -35,8 +35,10 @@ export interface FrameAnswer {
 export interface FrameConnectionOptions {
   /** Resolves to null to cut the connection without an answer. Never rejects. */
   readonly answer: (request: Frame) => Promise<FrameAnswer | null>;
+  /** Sees each frame first. It must pass one that it keeps to `serveFrame` later, or answer it with `settleTaken`. */
+  readonly defer?: (frame: FrameRange, view: DataView, nowMs: number) => boolean;
   /**
-   * Sees each frame first, with a view of all `bytes` of its span. A JSON request that it takes must be ended with
+   * Sees each frame that is served, with a view of all `bytes` of its span. A JSON request that it takes must be ended with
    * `settleTaken` or `handBack`.
    */
   readonly take?: (frame: FrameRange, view: DataView) => boolean;
@@ -172,6 +174,26 @@ export class FrameConnection implements FrameHolder {
     this.#goOn();
   }
 
+  /** Lets deferred requests pause the reading. @param count negative to end that */
+  countAsOpen(count: number): void {
+    this.#openCount += count;
+    if (count < 0) this.#goOn();
+  }
+
+  /** @returns false if the frame is corrupt */
+  serveFrame(span: FrameRange, view: DataView): boolean {
+    if (this.#options.take?.(span, view) === true) {
+      this.#form = 'json';
+      this.#openCount++;
+      return true;
+    }
+    const frame = this.#unlessCorrupt(() => decodeFrame(bytesOfRange(span)));
+    if (frame === null) return false;
+    if (frame.isResponse) this.#awaited?.get(frame.opaque)?.(frame);
+    else this.#admit(frame, span.to - span.from);
+    return true;
+  }
+
   /** Decodes a request that was taken, and serves it like any other or with the given function. */
   handBack(frame: FrameRange, answer = this.#options.answer): void {
     this.#openCount--;
@@ -184,26 +206,19 @@ export class FrameConnection implements FrameHolder {
     const sliceBytes = scheduler.isContended ? SLICE_BYTES : chunk.length;
     for (let at = 0; at < chunk.length && !stream.destroyed; at += sliceBytes) {
       const rest = at === 0 ? chunk : chunk.subarray(at);
-      if (isScheduled(stream) && scheduler.defers(stream, rest, clock.monotonicMs(), this.user))
-        return;
-      this.#read(rest.length <= sliceBytes ? rest : rest.subarray(0, sliceBytes));
+      const nowMs = clock.monotonicMs();
+      if (isScheduled(stream) && scheduler.defers(stream, rest, nowMs, this.user)) return;
+      this.#read(rest.length <= sliceBytes ? rest : rest.subarray(0, sliceBytes), nowMs);
     }
   }
 
-  #read(piece: Buffer): void {
+  #read(piece: Buffer, nowMs: number): void {
     const frames = this.#unlessCorrupt(() => this.#reader.split(piece)) ?? [];
     this.#hold(this.#stream.destroyed ? 0 : this.#reader.heldBytes);
     const view = viewOf(piece);
     for (const span of frames) {
-      if (this.#options.take?.(span, span.bytes === piece ? view : viewOf(span.bytes)) === true) {
-        this.#form = 'json';
-        this.#openCount++;
-        continue;
-      }
-      const frame = this.#unlessCorrupt(() => decodeFrame(bytesOfRange(span)));
-      if (frame === null) return;
-      if (frame.isResponse) this.#awaited?.get(frame.opaque)?.(frame);
-      else this.#admit(frame, span.to - span.from);
+      const own = span.bytes === piece ? view : viewOf(span.bytes);
+      if (this.#options.defer?.(span, own, nowMs) !== true && !this.serveFrame(span, own)) return;
     }
     if (this.#openCount >= this.#options.openMax) this.#stream.pause();
   }

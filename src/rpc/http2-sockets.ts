@@ -18,7 +18,8 @@ const LINGER_MS_MAX = 1_000;
 const LINGER_BYTES_MAX = 256 * KIB;
 /**
  * After this much input, a connection waits for the next turn of the event loop. Node.js would otherwise read 2 MiB from it, which
- * can be tens of thousands of calls, before it serves anybody else.
+ * can be tens of thousands of calls, before it serves anybody else. Requests that an intake paces do not count: left in the
+ * socket, they would grow old unseen.
  */
 export const TURN_INPUT_BYTES = 64 * KIB;
 /** Input with this many resets or frames without a message ends the turn too, and the next turn takes only a slice. */
@@ -197,7 +198,7 @@ class SocketWire implements Wire {
     this.#isWasteful =
       leftCount - allowance.framesLeft - allowance.resetsLeft >= WASTED_FRAME_COUNT;
     this.#resetsLeftMax = isSliced ? allowance.resetsLeft : Number.POSITIVE_INFINITY;
-    this.#inputBytes += input.length;
+    this.#inputBytes += input.length - this.#connection.pacedBytes;
     if (!isSliced && !this.#isWasteful && this.#inputBytes < TURN_INPUT_BYTES) return;
     this.#socket.pause();
     if (isSliced) this.#socket.unshift(chunk.subarray(SLICE_BYTES));

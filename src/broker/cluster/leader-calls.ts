@@ -249,6 +249,10 @@ export class LeaderCalls {
     const request =
       authorizedUsers === undefined ? asked : this.#versions.admit(asked, authorizedUsers);
     const scope = this.#openScope(attempt, isStillRight);
+    // A send that nobody awaits would only be stored beside its retry. Other writes are worth finishing.
+    if (asked.kind === 'sendDrafts' && scope.remainingMs === 0) scope.end('timedOut');
+    if (asked.kind === 'sendDrafts' && scope.isOver)
+      return this.#onScopeEnd(attempt, await scope.ended());
     const isPoll = BROKER_CALLS.formOf(attempt.request).stream === 'polls';
     if (isPoll && authorizedUsers !== undefined) this.#polls.set(scope, attempt);
     const serving = broker.serve(request, scope);

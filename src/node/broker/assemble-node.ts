@@ -8,6 +8,7 @@ import { clusterNameOf } from '../../base/cluster-name.ts';
 import { linkFront } from '../../broker/cluster/front-link.ts';
 import { type RunningRegistration, startRegistration } from '../../broker/cluster/registration.ts';
 import { NO_BROKER_GROUPS } from '../../broker/common/broker-groups.ts';
+import { SendAdmission } from '../../broker/front/admission/send-admission.ts';
 import { Front } from '../../broker/front/front.ts';
 import { QuotaGate } from '../../broker/front/quota-gate.ts';
 import { strandedOf } from '../../broker/group/admin/view/stranded.ts';
@@ -155,7 +156,11 @@ function endpointOptions(ports: NodePorts, { bodies, counters }: Broker, front: 
   const { groupId, nodeId } = options;
   const clusterName = clusterNameOf(options.clusterId);
   const quotas = new QuotaGate(front.meters, clock);
-  const shared = { ...front.sessions, access, bodies, clock, logger, quotas };
+  const admission = new SendAdmission(clock, {
+    soon: (run) => void clock.setTimer(0, run),
+    onRefusal: () => counters.rejected.busy++,
+  });
+  const shared = { ...front.sessions, access, admission, bodies, clock, logger, quotas };
   return {
     shared,
     grpc: {

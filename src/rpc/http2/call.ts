@@ -1,11 +1,10 @@
 /** One HTTP/2 stream and the gRPC call on it: from DATA to requests, and from answers to DATA and trailers. */
 import type { Holder, Shares } from '../../base/shares.ts';
-import type { Allowance } from './allowance.ts';
 import { GRPC_HEADERS, NOT_GRPC_BODY, NOT_GRPC_HEADERS, trailersOf } from './answer-heads.ts';
-import type { FrameWriter } from './frame-writer.ts';
+import type { CallHost, CallShares } from './call-host.ts';
 import { ERROR, FLAG, FRAME, INITIAL_WINDOW_BYTES, invariant, NO_BYTES } from './frames.ts';
 import { Inbox, MESSAGE_FLAG, PREFIX_BYTES } from './inbox.ts';
-import type { Inflation, Inflations } from './inflations.ts';
+import type { Inflation } from './inflations.ts';
 import {
   BACKED_UP_BYTES,
   BYTES_PER_FRAME,
@@ -17,16 +16,16 @@ import {
   TRANSFER_MS_MAX,
 } from './limits.ts';
 import { type RequestHead, timeoutMsOf } from './request-head.ts';
-import type { Sender, SendingStream } from './sender.ts';
+import type { SendingStream } from './sender.ts';
 import {
   type HandledCall,
   type Inflated,
   type Metadata,
   type Method,
-  type Service,
   GRPC_STATUS as STATUS,
+  type UndecodedCall,
 } from './service.ts';
-import type { Upload, Uploads } from './uploads.ts';
+import type { Upload } from './uploads.ts';
 
 /** A window is renewed when this much of it is used, so any smaller message fits without an admission. */
 const RENEWAL_BYTES = INITIAL_WINDOW_BYTES >> 1;
@@ -34,34 +33,13 @@ const NO_REQUEST = {};
 const END_OF_DATA = { bytes: NO_BYTES, from: 0, to: 0, sizeBytes: 0, endsStream: true };
 type Data = Readonly<typeof END_OF_DATA>;
 
-/** What a call uses of its connection. */
-export interface CallHost {
-  readonly peer: string;
-  readonly service: Service;
-  readonly allowance: Allowance;
-  readonly output: FrameWriter;
-  readonly sender: Sender;
-  readonly uploads: Uploads;
-  readonly inflations: Inflations;
-  resetStream(streamId: number, code: number): void;
-  forget(streamId: number): void;
-  /** The last message of a stream of answers is in the output, and its trailers follow. */
-  onAnswered(): void;
-  /** Runs work that does not come from the socket. An exception closes the connection. */
-  guard(work: () => void): void;
-}
-
-/** The open calls of all connections. */
-export interface CallShares {
-  readonly calls: Shares;
-  readonly streams: Shares;
-}
-
-export class Call implements HandledCall, SendingStream, Upload, Inflation {
+export class Call implements HandledCall, UndecodedCall, SendingStream, Upload, Inflation {
   readonly id: number;
   readonly metadata: Metadata;
   readonly inbox: Inbox;
+  readonly host: CallHost;
   request: object = NO_REQUEST;
+  requestBytes = -1;
   cancelled = false;
   onCancel: (() => void) | null = null;
   isUnauthenticated = false;
@@ -69,7 +47,6 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
   unsent: Uint8Array[] | null = null;
   unsentBytes = 0;
   queuedBytes = 0;
-  readonly #host: CallHost;
   readonly #encoding: string;
   readonly #deadlineAtMs: number;
   readonly #ownBytes: number;
@@ -97,7 +74,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
   #unreadMs = 0;
 
   constructor(host: CallHost, id: number, head: RequestHead, nowMs: number) {
-    this.#host = host;
+    this.host = host;
     this.id = id;
     this.metadata = head.metadata;
     this.inbox = new Inbox(host.allowance);
@@ -115,12 +92,17 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
     return this.unsentBytes > BACKED_UP_BYTES;
   }
 
+  /** A stranger's requests are refused anyway, and must not take the room of others. */
+  get #intake(): Method['intake'] {
+    return this.host.allowance.isStranger ? undefined : this.#method?.intake;
+  }
+
   get #isOver(): boolean {
     return this.#isClosed || this.#trailers !== null;
   }
 
   getPeer(): string {
-    return this.#host.peer;
+    return this.host.peer;
   }
 
   getDeadline(): number {
@@ -129,7 +111,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
 
   write(response: object): void {
     if (this.#isOver) return;
-    const { sender } = this.#host;
+    const { sender } = this.host;
     const method = this.#method!;
     if (method.kind === 'serverStream' && !this.#hasSentHeaders && sender.isFarBehind) {
       this.#refuse(STATUS.resourceExhausted, 'The client has not read its earlier answers');
@@ -139,7 +121,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
     try {
       message = method.encode(response);
     } catch (error) {
-      this.#host.service.onBug(error);
+      this.host.service.onBug(error);
       this.#refuse(STATUS.internal, 'Error serializing response');
       return;
     }
@@ -156,12 +138,16 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
 
   read(take: (request: object | null) => void): void {
     this.#take = take;
-    this.#host.guard(() => this.#advance());
+    this.host.guard(() => this.#advance());
+  }
+
+  deliver(request: Buffer): void {
+    if (!this.#isOver) this.host.guard(() => this.#deliver(request));
   }
 
   /** Runs once, after the connection has registered the call. */
   open(head: RequestHead, endsStream: boolean, holder: Holder, port: CallShares): void {
-    const method = head.isGrpc ? this.#host.service.methods.get(head.path) : null;
+    const method = head.isGrpc ? this.host.service.methods.get(head.path) : null;
     if (!this.#account(0, endsStream)) return;
     const shares = method?.kind === 'duplex' ? port.streams : port.calls;
     const refusal = shares.take(holder);
@@ -192,10 +178,11 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
     else if (this.#receiveWindowBytes < 0) this.reset(ERROR.flowControl);
     else if (this.#account(to - from, endsStream) && !this.#isOver) {
       if (this.#method !== null) {
-        this.#host.allowance.earnFrames((to - from) / BYTES_PER_FRAME);
+        this.host.allowance.earnFrames((to - from) / BYTES_PER_FRAME);
         this.inbox.append(bytes, from, to);
+        if (this.#intake !== undefined) this.host.pacedBytes += to - from;
         this.#awaitedMs = caughtUp(this.#awaitedMs, to - from);
-        if ((this.#admittedBytes ?? 0) > 0) this.#host.uploads.onProgress();
+        if ((this.#admittedBytes ?? 0) > 0) this.host.uploads.onProgress();
       }
       this.#advance();
     }
@@ -225,12 +212,12 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
       this.#advance();
       return;
     }
-    const { output } = this.#host;
-    if (this.#method?.kind === 'serverStream') this.#host.onAnswered();
+    const { output } = this.host;
+    if (this.#method?.kind === 'serverStream') this.host.onAnswered();
     if (this.#trailers.length > 0) output.headers(this.id, this.#trailers, true);
     else output.frame(FRAME.data, FLAG.endStream, this.id, 0);
     // Tells the client to stop sending (RFC 9113, section 8.1).
-    if (!this.#hasRequestEnded) this.#host.resetStream(this.id, ERROR.none);
+    if (!this.#hasRequestEnded) this.host.resetStream(this.id, ERROR.none);
     this.close();
   }
 
@@ -252,7 +239,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
   }
 
   reset(code: number): void {
-    this.#host.resetStream(this.id, code);
+    this.host.resetStream(this.id, code);
     this.close();
   }
 
@@ -260,7 +247,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    const host = this.#host;
+    const host = this.host;
     this.inbox.clear();
     this.#endUpload();
     if (this.#isInflating) host.inflations.remove(host, this);
@@ -275,7 +262,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
   }
 
   inflate(done: () => void): void {
-    const host = this.#host;
+    const host = this.host;
     const { requestSizeBytesMax } = host.allowance.limits;
     const encoding = this.#encoding === 'gzip' ? 'gzip' : 'deflate';
     host.service.inflate(encoding, this.#takeMessage(), requestSizeBytesMax, (result) => {
@@ -289,7 +276,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
     if (result === 'malformed') this.#refuse(STATUS.internal, 'Failed to decompress message');
     else if (result === 'tooLarge')
       this.#refuseSize(`Received message that decompresses to a size larger than ${sizeBytesMax}`);
-    else this.#deliver(result);
+    else this.#offer(result);
     this.#advance();
   }
 
@@ -315,7 +302,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
   #isMessageDue(): boolean {
     const { inbox } = this;
     const { hasMessage, messageBytes } = inbox;
-    const { requestSizeBytesMax } = this.#host.allowance.limits;
+    const { requestSizeBytesMax } = this.host.allowance.limits;
     if (this.#method === null) {
       if (this.#hasRequestEnded) this.#answerNotGrpc();
       return false;
@@ -326,17 +313,28 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
       return false;
     }
     if (!hasMessage && !this.#hasRequestEnded) {
-      if (this.#admittedBytes === null && PREFIX_BYTES + messageBytes > RENEWAL_BYTES) {
-        this.#admittedBytes = 0;
-        this.#host.uploads.ask(this, PREFIX_BYTES + messageBytes);
-      }
+      if (this.#admittedBytes === null && PREFIX_BYTES + messageBytes > RENEWAL_BYTES)
+        this.#askForWindow(messageBytes);
       return false;
     }
     if (this.#method.kind === 'duplex') return this.#isDuplexMessageDue(hasMessage);
-    if (this.request !== NO_REQUEST) return false;
+    if (this.requestBytes >= 0) return false;
     if (hasMessage && inbox.sizeBytes === PREFIX_BYTES + messageBytes) return this.#hasRequestEnded;
     this.#refuse(STATUS.unimplemented, 'The method takes exactly one request message');
     return false;
+  }
+
+  #askForWindow(messageBytes: number): void {
+    const host = this.host;
+    // A request that fits in the first window arrives in any case.
+    if (PREFIX_BYTES + messageBytes > INITIAL_WINDOW_BYTES)
+      this.#intake?.announce(this, messageBytes, host.nowMs);
+    // The reset that follows an early answer is not the client's fault.
+    if (this.#isOver) host.allowance.resetsLeft++;
+    else {
+      this.#admittedBytes = 0;
+      host.uploads.ask(this, PREFIX_BYTES + messageBytes);
+    }
   }
 
   #isDuplexMessageDue(hasMessage: boolean): boolean {
@@ -353,10 +351,10 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
     const encoding = flag === MESSAGE_FLAG.plain ? 'identity' : this.#encoding;
     if (flag > MESSAGE_FLAG.compressed)
       this.#refuse(STATUS.internal, `A message has the unknown flag ${flag}`);
-    else if (encoding === 'identity') this.#deliver(this.#takeMessage());
+    else if (encoding === 'identity') this.#offer(this.#takeMessage());
     else if (encoding === 'gzip' || encoding === 'deflate') {
       this.#isInflating = true;
-      this.#host.inflations.add(this.#host, this);
+      this.host.inflations.add(this.host, this);
     } else {
       const why = `Received message compressed with unsupported encoding "${encoding}"`;
       this.#refuse(STATUS.unimplemented, why);
@@ -365,11 +363,19 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
 
   #takeMessage(): Buffer {
     // A stranger's request may wait for its refusal, and must not keep a chunk alive meanwhile.
-    if (this.#host.allowance.isStranger) this.inbox.keep();
+    if (this.host.allowance.isStranger) this.inbox.keep();
     const message = this.inbox.take();
     this.#awaitedMs = 0;
     this.#endUpload();
     return message;
+  }
+
+  #offer(message: Buffer): void {
+    const intake = this.#intake;
+    this.requestBytes = message.length;
+    this.host.allowance.earnFrames(FRAMES_PER_MESSAGE);
+    if (intake === undefined) this.#deliver(message);
+    else intake.take(this, message, this.host.nowMs);
   }
 
   #deliver(message: Buffer): void {
@@ -383,7 +389,6 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
       this.#refuse(STATUS.internal, 'Error deserializing request');
       return;
     }
-    this.#host.allowance.earnFrames(FRAMES_PER_MESSAGE);
     if (method.kind === 'duplex') this.#pass(request);
     else {
       this.request = request;
@@ -401,7 +406,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
   #endUpload(): void {
     const admittedBytes = this.#admittedBytes;
     this.#admittedBytes = null;
-    if (admittedBytes !== null) this.#host.uploads.end(this, admittedBytes);
+    if (admittedBytes !== null) this.host.uploads.end(this, admittedBytes);
   }
 
   /** The inbox and the window together stay within the initial window, plus an admitted message. */
@@ -411,30 +416,30 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
     const incrementBytes = roomBytes - this.#receiveWindowBytes;
     if (incrementBytes < RENEWAL_BYTES) return;
     this.#receiveWindowBytes = roomBytes;
-    this.#host.output.word(FRAME.windowUpdate, this.id, incrementBytes);
+    this.host.output.word(FRAME.windowUpdate, this.id, incrementBytes);
   }
 
   #sendHeaders(block: Buffer): void {
-    if (!this.#hasSentHeaders) this.#host.output.headers(this.id, block, false);
+    if (!this.#hasSentHeaders) this.host.output.headers(this.id, block, false);
     this.#hasSentHeaders = true;
   }
 
   #answerNotGrpc(): void {
-    this.#host.allowance.resetsLeft--;
+    this.host.allowance.resetsLeft--;
     this.#trailers = NO_BYTES;
     this.#sendHeaders(NOT_GRPC_HEADERS);
     if (this.#isHead) this.onSent();
-    else this.#host.sender.enqueue(this, NOT_GRPC_BODY);
+    else this.host.sender.enqueue(this, NOT_GRPC_BODY);
   }
 
   #refuseSize(why: string): void {
-    const hint = this.#host.allowance.isStranger ? ' before the client has authenticated' : '';
+    const hint = this.host.allowance.isStranger ? ' before the client has authenticated' : '';
     this.#refuse(STATUS.resourceExhausted, why + hint);
   }
 
   #refuse(status: number, why: string): void {
     // Otherwise the RST_STREAM that follows the answer is charged to the allowance.
-    if (this.#hasRequestEnded) this.#host.allowance.resetsLeft--;
+    if (this.#hasRequestEnded) this.host.allowance.resetsLeft--;
     this.#cancel(status, why);
   }
 
@@ -451,7 +456,7 @@ export class Call implements HandledCall, SendingStream, Upload, Inflation {
 
   #tellCancelled(): void {
     this.cancelled = true;
-    if (this.onCancel !== null) this.#host.guard(this.onCancel);
+    if (this.onCancel !== null) this.host.guard(this.onCancel);
   }
 }
 

@@ -5,7 +5,8 @@
 import { InFlightMap } from '../../base/in-flight-map.ts';
 import { anonymousAt, type Holder, type Shares } from '../../base/shares.ts';
 import { Allowance, type PortMemory } from './allowance.ts';
-import { Call, type CallHost } from './call.ts';
+import { Call } from './call.ts';
+import type { CallHost } from './call-host.ts';
 import { FrameReader } from './frame-reader.ts';
 import { FrameWriter } from './frame-writer.ts';
 import {
@@ -80,6 +81,8 @@ export class Connection implements CallHost {
   isClosed = false;
   /** The user of the first authenticated call; until then the address. */
   user: string;
+  nowMs = 0;
+  pacedBytes = 0;
   /** The last authenticated call. A proxy carries the calls of several users. */
   #last: (Holder & { readonly metadata: Metadata }) | null = null;
   readonly #port: Port;
@@ -89,7 +92,6 @@ export class Connection implements CallHost {
   readonly #calls = new InFlightMap<number, Call>();
   /** Calls whose inbox may point into the current chunk. */
   readonly #borrowers: Call[] = [];
-  #nowMs = 0;
   #lastStreamId = 0;
   /** The last stream that the GOAWAY of a drain admitted. */
   #drainedAtId: number | null = null;
@@ -132,7 +134,8 @@ export class Connection implements CallHost {
   /** Requests alias the chunk, so the caller must not reuse it. */
   receive(chunk: Buffer, nowMs: number): void {
     if (this.isClosed) return;
-    this.#nowMs = nowMs;
+    this.nowMs = nowMs;
+    this.pacedBytes = 0;
     this.guard(() => {
       this.#reader.read(chunk);
       for (const call of this.#borrowers) call.inbox.keep();
@@ -266,7 +269,7 @@ export class Connection implements CallHost {
   }
 
   #open(streamId: number, endsStream: boolean): void {
-    const call = new Call(this, streamId, this.#head, this.#nowMs);
+    const call = new Call(this, streamId, this.#head, this.nowMs);
     this.#calls.set(streamId, call);
     call.open(this.#head, endsStream, this.#holderOf(call), this.#port);
   }

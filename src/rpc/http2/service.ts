@@ -42,6 +42,8 @@ export interface ServerCall<Response> extends IncomingCall {
 export interface RequestCall<Request, Response> extends ServerCall<Response> {
   /** Valid until `end`. */
   readonly request: Request;
+  /** Its size on the wire, after decompression. */
+  readonly requestBytes?: number;
 }
 
 export interface DuplexCall<Request, Response> extends ServerCall<Response> {
@@ -53,8 +55,25 @@ export interface DuplexCall<Request, Response> extends ServerCall<Response> {
 
 export type HandledCall = RequestCall<object, object> & DuplexCall<object, object>;
 
+/** A unary call before its request is decoded. */
+export interface UndecodedCall extends ServerCall<object> {
+  /** Its connection. */
+  readonly host: { readonly user: string };
+  /** Decodes the request and serves it, unless the call has ended. */
+  deliver(request: Buffer): void;
+}
+
+/** Paces the calls of a unary method. It may end a call instead of delivering its request. */
+export interface Intake {
+  /** A large request is about to get its window. */
+  announce(call: UndecodedCall, sizeBytes: number, nowMs: number): void;
+  take(call: UndecodedCall, request: Buffer, nowMs: number): void;
+}
+
 export interface Method {
   readonly kind: 'unary' | 'serverStream' | 'duplex';
+  /** Omitted: each request is served as it arrives. */
+  readonly intake?: Intake;
   /** The result may alias the bytes. @throws Error if they are malformed */
   decode(bytes: Buffer): object;
   encode(response: object): Uint8Array;

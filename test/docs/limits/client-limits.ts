@@ -3,6 +3,7 @@
 import { withDefaults } from '../../../src/protocol/cluster-settings.ts';
 import { TURN_INPUT_BYTES } from '../../../src/rpc/http2-sockets.ts';
 import {
+  admission,
   capacity,
   classic,
   common,
@@ -351,6 +352,11 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         'a timeout',
       ],
       ['Pulls of old messages that wait for the disk', count(common.COLD_READS.waitingMax), 'busy'],
+      [
+        'Sends that wait at an overloaded node',
+        `${size(admission.SEND_LINES.heldBytesMax)}, and until ${time(admission.SEND_LINES.reserveMs)} before their deadline`,
+        'busy',
+      ],
       ['Bodies of all calls in progress', size(common.GATEWAY_LIMITS.heldBytesMax), 'busy'],
       ['Messages that wait for one queue', size(common.APPENDS.waitingSizeBytesMax), 'busy'],
     ],
@@ -415,7 +421,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         'the oldest is closed',
       ],
       [
-        'Input of a connection in one turn of the event loop',
+        'Input of a connection in one turn of the event loop, without sends',
         size(TURN_INPUT_BYTES),
         'the other connections are served first',
       ],

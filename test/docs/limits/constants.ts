@@ -10,6 +10,7 @@ import * as queriesModule from '../../../src/broker/common/limits/queries.ts';
 import * as retentionModule from '../../../src/broker/common/limits/retention.ts';
 import * as quotaModule from '../../../src/broker/common/quota-meters.ts';
 import * as accessModule from '../../../src/broker/front/access/limits.ts';
+import * as admissionModule from '../../../src/broker/front/admission/limits.ts';
 import * as classicModule from '../../../src/broker/front/classic/limits.ts';
 import * as grpcModule from '../../../src/broker/front/grpc/limits.ts';
 import * as httpModule from '../../../src/broker/front/http/limits.ts';
@@ -78,6 +79,7 @@ export const common = recording('broker/common/limits/ ', {
 });
 export const quota = recording('broker/common/quota-meters.ts ', quotaModule);
 export const access = recording('broker/front/access/limits.ts ', accessModule);
+export const admission = recording('broker/front/admission/limits.ts ', admissionModule);
 export const classic = recording('broker/front/classic/limits.ts ', classicModule);
 export const grpc = recording('broker/front/grpc/limits.ts ', grpcModule);
 export const http = recording('broker/front/http/limits.ts ', httpModule);

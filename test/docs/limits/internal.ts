@@ -31,6 +31,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
   'broker/front/access/limits.ts': `ACCESS_LIMITS.brokerAddressAgeMsMax ACCESS_LIMITS.brokerLookupMsMax
     ACCESS_LIMITS.delayedRefusalsBytesMax ACCESS_LIMITS.failingConnectionsMax ACCESS_LIMITS.verdictsPerUserMax
     ACCESS_LIMITS.pollersMax ACCESS_LIMITS.pollPauseMsMax`,
+  'broker/front/admission/limits.ts': 'SEND_WINDOW SEND_LINES.waitMsMin',
   'broker/front/classic/limits.ts': `REMOTING_LIMITS.closedCountMax REMOTING_LIMITS.closedPerHostMax REMOTING_LIMITS.closedLengthMax
     MEMBER_NOTICES REMOTING_LIMITS.commitsRememberedMax REMOTING_LIMITS.failedPullMsMin REMOTING_LIMITS.loggedLengthMax`,
   'broker/front/grpc/limits.ts': `BACKGROUND_CALLS

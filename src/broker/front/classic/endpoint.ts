@@ -25,6 +25,7 @@ import type { BrokerCounters } from '../../common/counters.ts';
 import { nodeMarkOf } from '../../common/message-identity.ts';
 import { ReadableBodies } from '../../common/readable-bodies.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';
+import { SendAdmission } from '../admission/send-admission.ts';
 import type { EndpointLogger } from '../endpoint-logger.ts';
 import { normalizedPeer, parseHostPort } from '../grpc/addresses.ts';
 import type { ClassicUse } from '../grpc/clients/client-drain.ts';
@@ -44,11 +45,14 @@ import { PlainSends, Producer } from './plain-sends.ts';
 import { pushReply } from './replying.ts';
 import { TrafficMeter } from './traffic-meter.ts';
 import { ClassicProducers } from './transactions.ts';
+import { WaitingSends } from './waiting-sends.ts';
 
 export interface RemotingEndpointOptions extends Sessions {
   readonly gateway: BrokerGateway;
   /** Omitted: no access control. */
   readonly access?: AccessGate;
+  /** Omitted: the port has one of its own. */
+  readonly admission?: SendAdmission;
   /** Left out: no quotas on users or connections. */
   readonly quotas?: QuotaGate;
   /** Omitted: bodies are decompressed on this thread. */
@@ -144,6 +148,7 @@ export function openRemotingService(options: RemotingEndpointOptions) {
     ...options,
     nodeGateway: gateway,
     access,
+    admission: options.admission ?? new SendAdmission(clock),
     bodies,
     members,
     traffic,
@@ -279,6 +284,7 @@ class Clients {
     const peer: Peer = {
       recipient,
       latestSends: new LastSends(this.#sendSlots),
+      waitedMs: 0,
       address: addressOf(stream),
       seat,
       certificate: verifiedIdentityOf(stream),
@@ -303,6 +309,7 @@ class Clients {
         const answer = this.#answer(dispatch, request, peer);
         return seat.refusal === null ? answer : answer.finally(dismiss);
       },
+      defer: (frame, view, nowMs) => waiting.defers(frame, view, nowMs),
       take: (frame, view) => this.#plainSends.take(frame, view, producer),
       openMax: LIMITS.openCallsMax,
       port: this.#port,
@@ -322,6 +329,7 @@ class Clients {
     const producer = new Producer(connection, peer, recipient, (frame, handler) =>
       connection.handBack(frame, (request) => this.#answer(handler, request, peer)),
     );
+    const waiting = new WaitingSends(this.#environment, producer);
     this.#open.set(producer, polling);
     const address = seat.holder.user;
     this.#arrivals.add(address, producer);

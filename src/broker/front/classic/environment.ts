@@ -7,6 +7,7 @@ import { NEVER } from '../../common/call-scope.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
 import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import type { AccessGate } from '../access/access-gate.ts';
+import type { SendAdmission } from '../admission/send-admission.ts';
 import type { EndpointLogger } from '../endpoint-logger.ts';
 import type { QuotaGate } from '../quota-gate.ts';
 import type { SentReceipts } from '../sessions/sent-receipts.ts';
@@ -23,6 +24,7 @@ export interface Environment {
   /** The gateway for requests that the node makes on its own behalf. */
   readonly nodeGateway: Pick<BrokerGateway, 'call'>;
   readonly access: AccessGate;
+  readonly admission: SendAdmission;
   readonly quotas?: QuotaGate | undefined;
   readonly bodies: ReadableBodies;
   readonly clock: Clock;

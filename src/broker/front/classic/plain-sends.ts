@@ -27,6 +27,7 @@ import {
 import { NEVER } from '../../common/call-scope.ts';
 import { NAME_LIMITS } from '../../common/limits/metadata.ts';
 import { senderOf } from '../../common/message-identity.ts';
+import type { Begun } from '../admission/send-window.ts';
 import { NO_LISTENER, type ProducerConnection } from './clients/producer-connection.ts';
 import { admitted, requestNameOf } from './dispatch.ts';
 import type { Environment, Handler, Peer } from './environment.ts';
@@ -93,6 +94,7 @@ export class Producer {
 interface PlainSend extends EncodedSend {
   /** Monotonic. */
   readonly arrivedAtMs: number;
+  readonly begun: Begun;
   readonly plainId: PlainProperties;
   /** Holds the drafts, from `draftAt` on. */
   readonly block: DataView;
@@ -193,8 +195,9 @@ export class PlainSends {
   ): PlainSend {
     const { count } = this.#messages;
     const { drafts, block, at: draftAt, id } = this.#messages.write(parts);
-    const arrivedAtMs = this.#environment.clock.monotonicMs();
-    producer.sentAtMs = arrivedAtMs;
+    const nowMs = this.#environment.clock.monotonicMs();
+    const arrivedAtMs = nowMs - producer.peer.waitedMs;
+    producer.sentAtMs = nowMs;
     const queueId = parts.queueId === ANY_QUEUE ? undefined : parts.queueId;
     const { clientId } = producer;
     const context: CallContext = {
@@ -224,12 +227,14 @@ export class PlainSends {
       opaque: this.#reader.isOneway ? null : this.#reader.opaque,
       sequence: producer.peer.latestSends.sequence,
       arrivedAtMs,
+      begun: this.#environment.admission.begin(frame.to - frame.from, nowMs),
     };
     return send;
   }
 
   #answer(send: PlainSend, result: SendResult): void {
-    const { clock, told } = this.#environment;
+    const { admission, clock, told } = this.#environment;
+    admission.end(send.begun, !(result instanceof Error));
     const { producer, opaque, plainId: id, draftAt } = send;
     const recipient = opaque === null ? NO_LISTENER : producer.recipient;
     const places = result instanceof Error ? [] : result;

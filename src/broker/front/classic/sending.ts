@@ -13,6 +13,7 @@ import {
 } from '../../../protocol/remoting/requests.ts';
 import {
   ask,
+  type CallContext,
   type OutgoingMessage,
   type SendReceipt,
   type SendRequest,
@@ -68,17 +69,17 @@ export function answerToSend(
   const request: SendRequest = { kind: 'send', messages, clientId, queueId };
   const context = frame.isOneway
     ? outlivingPeer(environment, LIMITS.sendMs)
-    : within(environment, peer, LIMITS.sendMs);
+    : within(environment, peer, LIMITS.sendMs - peer.waitedMs);
   const send = {
     request,
     context,
     clientId: own,
     isOvertaken: () => latestSends.sequence !== sequence,
     recipient: frame.isOneway ? NO_LISTENER : peer.recipient,
-    arrivedAtMs: known?.arrivedAtMs ?? environment.clock.monotonicMs(),
+    arrivedAtMs: known?.arrivedAtMs ?? environment.clock.monotonicMs() - peer.waitedMs,
   };
   // `await` would keep every local variable alive, and the collector copies whatever is in flight.
-  return (known === null ? ask(environment.gateway, request, context) : sentOf(known))
+  return (known === null ? store(frame, request, context, environment) : sentOf(known))
     .then(({ receipts }) => receiptsToTell(send, receipts, environment))
     .then(
       (receipts) => {
@@ -94,6 +95,15 @@ export function answerToSend(
         throw error;
       },
     );
+}
+
+function store(frame: Frame, request: SendRequest, context: CallContext, environment: Environment) {
+  const { admission, clock, gateway } = environment;
+  const sent = ask(gateway, request, context);
+  const begun = admission.begin(frame.body.length, clock.monotonicMs());
+  const end = (isStored: boolean) => () => admission.end(begun, isStored);
+  sent.then(end(true), end(false));
+  return sent;
 }
 
 async function sentOf({ outcome }: Decided) {

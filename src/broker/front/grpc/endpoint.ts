@@ -13,6 +13,7 @@ import type { Departure } from '../../../protocol/admin/admin-report.ts';
 import type { BrokerGateway } from '../../common/broker-api.ts';
 import { ReadableBodies } from '../../common/readable-bodies.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';
+import { SendAdmission } from '../admission/send-admission.ts';
 import { type EndpointLogger, SILENT_LOGGER } from '../endpoint-logger.ts';
 import type { QuotaGate } from '../quota-gate.ts';
 import type { Sessions } from '../sessions/sessions.ts';
@@ -60,6 +61,8 @@ export interface MessagingEndpointOptions extends Partial<Sessions> {
   readonly logger?: EndpointLogger;
   /** Omitted: no access control. */
   readonly access?: AccessGate;
+  /** Omitted: the port has one of its own. */
+  readonly admission?: SendAdmission;
   /** Left out: no quotas on users or connections. */
   readonly quotas?: QuotaGate;
   /** Omitted: bodies are decompressed on this thread. */
@@ -133,6 +136,7 @@ export function environmentOf(
   return {
     gateway: options.gateway,
     access: options.access ?? openGate(),
+    admission: options.admission ?? new SendAdmission(options.clock),
     quotas: options.quotas,
     bodies: options.bodies ?? new ReadableBodies(),
     connections,

@@ -4,6 +4,7 @@ import type { Clock } from '../../../io/clock.ts';
 import type { BrokerGateway } from '../../common/broker-api.ts';
 import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import type { AccessGate, Principal } from '../access/access-gate.ts';
+import type { SendAdmission } from '../admission/send-admission.ts';
 import type { EndpointLogger } from '../endpoint-logger.ts';
 import type { QuotaGate } from '../quota-gate.ts';
 import type { BackgroundCalls } from './clients/background-calls.ts';
@@ -19,6 +20,7 @@ export interface Environment {
   /** Within a call, the gateway is restricted to the caller's permissions. */
   readonly gateway: BrokerGateway;
   readonly access: AccessGate;
+  readonly admission: SendAdmission;
   /** The caller, within a call that has passed the gate. */
   readonly principal?: Principal;
   readonly quotas?: QuotaGate | undefined;

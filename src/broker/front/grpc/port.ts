@@ -15,6 +15,7 @@ import { CREDENTIAL_HEADERS, recordUnseenGuess, userOf } from './credentials.ts'
 import type { Environment } from './environment.ts';
 import { CLOSURE_WARNING_PERIOD_MS } from './limits.ts';
 import { PlainTextRefusals } from './plain-text-refusals.ts';
+import { BUSY, sendIntake } from './waiting-sends.ts';
 
 const SERVICE = 'apache.rocketmq.v2.MessagingService';
 
@@ -93,10 +94,14 @@ function serviceOf(environment: Environment, handlers: Handlers): Service {
   for (const [name, method] of Object.entries(serviceDefinition(SERVICE))) {
     const serve = handlers[name];
     if (serve === undefined) continue;
+    const busy = name === 'sendMessage' ? method.responseSerialize(BUSY) : null;
     methods.set(method.path, {
+      ...(busy !== null && { intake: sendIntake(environment) }),
       kind: method.requestStream ? 'duplex' : method.responseStream ? 'serverStream' : 'unary',
       decode: (bytes) => largeRequests.decode(method, bytes),
-      encode: (response) => method.responseSerializeShared(response, COPIED_BYTES_MAX),
+      encode: (response) =>
+        (response === BUSY ? busy : null) ??
+        method.responseSerializeShared(response, COPIED_BYTES_MAX),
       serve: serve as Method['serve'],
     });
   }

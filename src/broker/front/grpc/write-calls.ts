@@ -11,6 +11,7 @@ import {
   type WriteRequest,
 } from '../../common/broker-api.ts';
 import type { Named, Principal } from '../access/access-gate.ts';
+import type { Begun } from '../admission/send-window.ts';
 import { type Caller, callerOf } from './caller.ts';
 import { principalOf } from './credentials.ts';
 import type { Environment } from './environment.ts';
@@ -63,6 +64,7 @@ class Write<Request extends object, Asked extends WriteRequest>
   readonly #call: UnaryCall<Request>;
   #asked: Asked | null = null;
   #largeBytes = 0;
+  #begun: Begun | null = null;
   #endUse: (() => void) | null = null;
 
   constructor(writer: Writer<Request, Asked>, call: UnaryCall<Request>) {
@@ -161,7 +163,9 @@ class Write<Request extends object, Asked extends WriteRequest>
   }
 
   #submit(principal: Principal | null, asked: WriteRequest): void {
-    const { connections, gateway, quotas } = this.#writer.environment;
+    const { admission, connections, gateway, quotas } = this.#writer.environment;
+    if (asked.kind === 'send')
+      this.#begun = admission.begin(this.#call.requestBytes ?? 0, this.arrivedAtMs);
     if (asked.kind === 'ack' || quotas?.isOn !== true) {
       submit(gateway, asked, this);
       return;
@@ -174,9 +178,11 @@ class Write<Request extends object, Asked extends WriteRequest>
   }
 
   #end(response: UnaryResponse): void {
+    const { admission, inFlight } = this.#writer.environment;
+    if (this.#begun !== null) admission.end(this.#begun, response.status.code === CODE.ok);
     this.#endUse?.();
     this.#call.write(response);
     this.#call.end();
-    this.#writer.environment.inFlight.end();
+    inFlight.end();
   }
 }

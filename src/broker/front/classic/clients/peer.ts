@@ -23,6 +23,8 @@ export interface Peer {
   /** The connection, for tracking which receipts the client has received. */
   readonly recipient: Recipient;
   readonly latestSends: LastSends;
+  /** How long the send that is being read has waited for its admission. */
+  waitedMs: number;
   /** Aborted when the connection is gone. */
   readonly signal: AbortSignal;
   /** Like `signal`, but also aborted when this node stops, which ends long polls. */

@@ -59,16 +59,16 @@ export function produceHandlers(
       checkTopicName(topic);
       return { kind: 'orderConceded', isOrderHome: await context.metadata.election.concede(topic) };
     }),
-    send: decided(async (request) => {
+    send: decided(async (request, call) => {
       const send = pendingSendOf(request);
-      await service.decide([send]);
+      await service.decide([send], call);
       if (send.refusal !== null) throw send.refusal;
       return { kind: 'sent', receipts: send.attempts.map((each) => receiptOf(state, each)) };
     }),
     sendDrafts: {
-      answer: async (request) => {
+      answer: async (request, call) => {
         const sends = pendingDraftsOf(request);
-        await service.decide(sends);
+        await service.decide(sends, call);
         if (request.sends.length === 0) return answerToDrafts(state, sends, request);
         const refusal = sends.length === 1 ? sends[0]?.refusal : null;
         if (refusal) throw refusal;

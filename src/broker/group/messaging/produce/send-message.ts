@@ -21,6 +21,7 @@ import type { BrokerCounters } from '../../../common/counters.ts';
 import { JOINT_CALLS } from '../../../common/limits/produce.ts';
 import { checkBodySize, checkSend } from '../../../common/send-validation.ts';
 import type { DiskSpaceGate } from '../../core/leader/disk-space-gate.ts';
+import type { ServeContext } from '../../core/leader/handlers.ts';
 import type { LeaderTime } from '../../core/leader/leader-time.ts';
 import type { Proposer } from '../../core/leader/proposer.ts';
 import type { QueueAppender } from '../../core/leader/queue-appender.ts';
@@ -97,12 +98,14 @@ export class SendMessage {
   }
 
   /** Decides about each send as if it came alone. @throws LeadershipLost */
-  async decide(sends: readonly PendingSend[]): Promise<void> {
+  async decide(sends: readonly PendingSend[], call: ServeContext): Promise<void> {
     const refundUnstored = chargeSends(this.#options, sends);
     const work: Promise<void>[] = [];
     try {
-      const valid = sends.filter((send) => send.refusal === null && this.#validate(send, work));
-      work.push(this.#admit(valid));
+      const valid = sends.filter(
+        (send) => send.refusal === null && this.#validate(send, work, call),
+      );
+      work.push(this.#admit(valid, call));
       await allEnded(work);
     } finally {
       refundUnstored();
@@ -144,7 +147,7 @@ export class SendMessage {
   }
 
   /** @returns whether the send can be admitted in this turn; if not, it is refused or added to `work` */
-  #validate(send: PendingSend, work: Promise<void>[]): boolean {
+  #validate(send: PendingSend, work: Promise<void>[], call: ServeContext): boolean {
     const { request } = send;
     try {
       this.#checkBodySizes(send);
@@ -157,7 +160,9 @@ export class SendMessage {
       const layout = this.#options.state.layout(send.topic);
       const refusal = new SendRights(this.#ownGroup).refusalOf(send, layout);
       if (refusal !== null) throw refusal;
-      work.push(this.#admitLite(send, request).catch((error: unknown) => refuse(send, error)));
+      work.push(
+        this.#admitLite(send, request, call).catch((error: unknown) => refuse(send, error)),
+      );
     } catch (error) {
       refuse(send, error);
     }
@@ -174,18 +179,18 @@ export class SendMessage {
   }
 
   /** Messages of lite topics are stored in the home of their topic. */
-  #admitLite(send: PendingSend, request: Send): Promise<void> {
+  #admitLite(send: PendingSend, request: Send, call: ServeContext): Promise<void> {
     return this.#options.lite.send(request, async (placed) => {
       checkSend(placed);
       const atHome = pendingSendOf(placed);
       send.attempts = atHome.attempts;
-      await this.#admit([atHome]);
+      await this.#admit([atHome], call);
       if (atHome.refusal !== null) throw atHome.refusal;
     });
   }
 
   /** Nothing else runs between the search for earlier copies and the claims. A send that has to wait comes here again. */
-  async #admit(sends: readonly PendingSend[]): Promise<void> {
+  async #admit(sends: readonly PendingSend[], call: ServeContext): Promise<void> {
     const proposed = new ProposedSends(this.#parts, this.#options.proposer.requireTerm());
     const work: Promise<void>[] = [];
     this.#parts.recent.markKnownIds(sends);
@@ -193,7 +198,7 @@ export class SendMessage {
     const asking = new Map<Promise<void>, PendingSend[]>();
     const admission = {
       work,
-      again: (waiting: readonly PendingSend[]) => this.#admit(waiting),
+      again: (waiting: readonly PendingSend[]) => this.#admitAgain(waiting, call),
     };
     const keyedByTopic = new Map<string, KeyedSends | null>();
     for (const send of sends) {
@@ -232,7 +237,7 @@ export class SendMessage {
         else work.push(Promise.reject(error));
       }
     }
-    for (const [asked, waiting] of asking) work.push(this.#admitAfter(asked, waiting));
+    for (const [asked, waiting] of asking) work.push(this.#admitAfter(asked, waiting, call));
     const proposal = proposed.propose();
     work.push(proposal);
     for (const keyed of keyedByTopic.values())
@@ -256,9 +261,19 @@ export class SendMessage {
     return keyed;
   }
 
-  #admitAfter(asked: Promise<void>, sends: readonly PendingSend[]): Promise<void> {
+  /** A send whose deadline has passed meanwhile would only be stored beside its retry. */
+  async #admitAgain(sends: readonly PendingSend[], call: ServeContext): Promise<void> {
+    if (call.remainingMs > 0) return this.#admit(sends, call);
+    for (const send of sends) send.refusal = brokerError('groupTimedOut');
+  }
+
+  #admitAfter(
+    asked: Promise<void>,
+    sends: readonly PendingSend[],
+    call: ServeContext,
+  ): Promise<void> {
     return asked.then(
-      () => this.#admit(sends),
+      () => this.#admitAgain(sends, call),
       (error: unknown) => {
         for (const send of sends) refuse(send, error);
       },
