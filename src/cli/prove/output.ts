@@ -4,6 +4,7 @@ import { FINDING_KINDS, type FindingKind } from '../../client/load/ledger.ts';
 import { jsonLine } from '../output/json.ts';
 import { durationText, type Paint, printable, type Style, wrap } from '../output/text.ts';
 import { type FaultRecord, faultName } from './faults/fault.ts';
+import type { OverloadPoint } from './load/overload.ts';
 import type { RateFound } from './load/rate-search.ts';
 import { type ProvePlan, typesOf } from './plan.ts';
 import { FINDING_LABELS, type ProveResult, totalOf, type Verdict } from './verdict.ts';
@@ -22,6 +23,13 @@ export function rateSentence(found: RateFound, p99MsMax: number, processCount: n
       ? `no rate held a p99 of ${p99MsMax} ms`
       : `highest rate: ${countText(highest.perSecond)} sends a second with a p99 of ${durationText(highest.p99Ms)}${from}`;
   return isClientLimit ? `${rate}\nthis client was the limit, so the cluster may do more` : rate;
+}
+
+export function overloadSentence(points: readonly OverloadPoint[]): string {
+  const last = points.at(-1);
+  if (last === undefined) return '';
+  const text = `overload: ${countText(last.goodput)} of ${countText(last.offered)} sends a second were answered in time`;
+  return last.isClientLimit ? `${text}\nthis client was the limit of the overload` : text;
 }
 
 export function faultMeasuresText({ gapMs, slowestSendMs }: FaultRecord): string {
@@ -126,6 +134,7 @@ export function resultJson(result: ProveResult, { reasons, word }: Verdict): str
     highestRate: rate?.highest?.perSecond ?? null,
     highestRateP99Ms: rounded(rate?.highest?.p99Ms ?? null),
     isClientLimit: rate?.isClientLimit ?? null,
+    overload: result.overload,
     rate: result.perSecond,
     processCount: result.processCount,
     messages: Object.fromEntries(names.map((name) => [name, totalOf(topics, name)])),

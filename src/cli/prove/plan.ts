@@ -68,7 +68,7 @@ export function planRows(plan: ProvePlan): readonly (readonly [string, string])[
     [
       'rate',
       perSecond === null
-        ? `half of the highest that holds a p99 of ${plan.p99Ms} ms`
+        ? `half of the highest that holds a p99 of ${plan.p99Ms} ms, after an overload of up to ten times that`
         : `${countText(perSecond)} sends a second`,
     ],
     [

@@ -20,7 +20,7 @@ class Scene extends MemoryTerminal {
   /** Runs when the server is killed. */
   onKill = (): void => {};
   readsAfterKill = true;
-  /** Sends beyond this many in 100 ms are slow. */
+  /** Sends beyond this many in 100 ms are slow, and beyond three times as many refused. */
   capacity = Infinity;
   busyShare = 0;
   stored: LoadMessage[] = [];
@@ -69,6 +69,7 @@ class Scene extends MemoryTerminal {
         requireUp(!this.isDown);
         this.#recent.push(clock.monotonicMs());
         while (this.#recent[0]! < clock.monotonicMs() - 100) this.#recent.shift();
+        requireUp(this.#recent.length <= 3 * this.capacity);
         if (this.#recent.length > this.capacity)
           await new Promise<void>((resolve) => clock.setTimer(500, resolve));
         if (options?.isTransactional) halves.set(messages[0]!.id, messages[0]!);
@@ -166,6 +167,19 @@ test('the search finds the capacity, holds half of it, and says if the client wa
     ok(json.highestRate >= 400 && json.highestRate <= 600, String(json.highestRate));
     deepEqual([json.rate, json.isClientLimit], [json.highestRate / 2, busyShare === 1]);
   }
+});
+
+test('an overload shows the goodput at each offered rate, and the run goes on', async () => {
+  const scene = Object.assign(new Scene(), { capacity: 60 });
+  const { code, json } = await scene.prove(SERVER);
+  const points: { offered: number; goodput: number }[] = json.overload;
+  deepEqual(
+    points.map(({ offered }) => Math.round((2 * offered) / json.highestRate) / 2),
+    [0.5, 1, 2, 5, 10],
+  );
+  ok(points[0]!.goodput >= 0.9 * points[0]!.offered, JSON.stringify(points));
+  ok(points[4]!.goodput <= 0.2 * points[4]!.offered, JSON.stringify(points));
+  equal(code, 0);
 });
 
 test('a busy client gets more processes', async () => {

@@ -1,4 +1,4 @@
-/** One run of `prove`: load, find the rate, break, read to the end, audit. It returns a result however it ends. */
+/** One run of `prove`: load, find the rate, overload, break, read to the end, audit. It returns a result however it ends. */
 import { countText } from '../../base/count-text.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/durations.ts';
 import { FINDING_KINDS, type FindingKind } from '../../client/load/ledger.ts';
@@ -11,8 +11,9 @@ import { auditAccount, auditReplicas } from './audits.ts';
 import { GivenUp, Injector, type Stage } from './injector.ts';
 import type { Journal } from './journal.ts';
 import { Fleet } from './load/fleet.ts';
+import { type OverloadPoint, offerOverload } from './load/overload.ts';
 import { halfOf, type RateFound, searchRate } from './load/rate-search.ts';
-import { faultMeasuresText, rateSentence } from './output.ts';
+import { faultMeasuresText, overloadSentence, rateSentence } from './output.ts';
 import { failureText } from './own-cluster.ts';
 import { topicsOf } from './plan.ts';
 import type { Audit, ProveResult } from './verdict.ts';
@@ -41,6 +42,7 @@ export class Trial {
   readonly #audits: Audit[] = [];
   #doing = 'starting';
   #rate: RateFound | null = null;
+  #overload: readonly OverloadPoint[] = [];
   #perSecond: number | null = null;
   #isDrained = false;
   #settings: readonly string[] = [];
@@ -99,6 +101,11 @@ export class Trial {
       this.#doing = 'finding the highest rate';
       this.#rate = await searchRate(fleet, plan.p99Ms, () => this.#addProcess());
       this.#say(rateSentence(this.#rate, plan.p99Ms, fleet.processCount));
+      if (this.#rate.highest !== null) {
+        this.#doing = 'overloading';
+        this.#overload = await offerOverload(fleet, this.#rate.highest.perSecond);
+        this.#say(overloadSentence(this.#overload));
+      }
       this.#perSecond = halfOf(this.#rate);
     } else this.#perSecond = plan.perSecond;
     fleet.perSecond = this.#perSecond;
@@ -227,6 +234,7 @@ export class Trial {
       startedAtMs,
       tookMs: nowMs,
       rate: this.#rate,
+      overload: this.#overload,
       perSecond: this.#perSecond,
       processCount,
       topics,

@@ -5,6 +5,7 @@ import type { TopicTally } from '../../client/load/loader.ts';
 import { plural } from '../output/text.ts';
 import type { FaultRecord } from './faults/fault.ts';
 import type { Window } from './load/fleet.ts';
+import type { OverloadPoint } from './load/overload.ts';
 import type { RateFound } from './load/rate-search.ts';
 import type { NodeFacts } from './own-cluster.ts';
 import { HARMLESS, type ProvePlan, typesOf } from './plan.ts';
@@ -25,6 +26,8 @@ export interface ProveResult {
   readonly startedAtMs: number;
   readonly tookMs: number;
   readonly rate: RateFound | null;
+  /** Empty without a search for the rate. */
+  readonly overload: readonly OverloadPoint[];
   readonly perSecond: number | null;
   readonly processCount: number;
   readonly topics: readonly TopicTally[];

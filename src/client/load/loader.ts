@@ -18,6 +18,9 @@ export type MessageType = (typeof MESSAGE_TYPES)[number];
 const MIX_LENGTH = 10;
 const TICK_MS = 5;
 const IN_FLIGHT_MAX = 1_024;
+const OVERLOAD_IN_FLIGHT_MAX = 8_192;
+/** Official clients give up after this time. */
+const TIMELY_MS = 3_000;
 /** While nothing is answered, more sends would only take the CPU from servers that start. */
 const OUTAGE = { afterMs: 1_000, inFlightMax: 64 };
 /** A send that could not begin this long after it was due is left out. */
@@ -52,7 +55,10 @@ export interface LoaderPlan extends LoadTarget {
 /** What happened since the previous sample. */
 export interface Sample {
   dueCount: number;
+  begunCount: number;
   acknowledgedCount: number;
+  /** Those of them that an official client would still have awaited. */
+  timelyCount: number;
   deliveryCount: number;
   /** Sends that were retried or failed. */
   troubleCount: number;
@@ -83,7 +89,7 @@ export interface LoaderReport {
 }
 
 /** `end`: every message that is still owed counts as lost. */
-export type LoaderOrder = { readonly perSecond: number } | 'end';
+export type LoaderOrder = { readonly perSecond: number; readonly isOverload?: boolean } | 'end';
 
 export interface LoaderWorld {
   readonly client: LoadClient;
@@ -107,7 +113,7 @@ interface Topic {
 
 export function emptySample(): Sample {
   const counts = { dueCount: 0, acknowledgedCount: 0, deliveryCount: 0, troubleCount: 0 };
-  return { ...counts, gapMs: 0, latencies: [] };
+  return { ...counts, begunCount: 0, timelyCount: 0, gapMs: 0, latencies: [] };
 }
 
 export class Loader {
@@ -121,6 +127,7 @@ export class Loader {
   readonly #examples: Finding[] = [];
   #sample = emptySample();
   #perSecond = 0;
+  #inFlightMax = IN_FLIGHT_MAX;
   #nextDueAtMs = 0;
   #answeredAtMs = 0;
   #rotation = 0;
@@ -161,6 +168,8 @@ export class Loader {
     const nowMs = this.#world.clock.monotonicMs();
     if (this.#perSecond === 0) [this.#nextDueAtMs, this.#answeredAtMs] = [nowMs, nowMs];
     this.#perSecond = order === 'end' ? 0 : order.perSecond;
+    this.#inFlightMax =
+      order !== 'end' && order.isOverload ? OVERLOAD_IN_FLIGHT_MAX : IN_FLIGHT_MAX;
     if (order === 'end')
       for (const id of this.#topics.flatMap(({ ledger }) => [...ledger.owed()]))
         this.#onFinding({ kind: 'lost', id, what: `${id} was acknowledged and never delivered` });
@@ -193,7 +202,7 @@ export class Loader {
       const nowMs = clock.monotonicMs();
       const isOutage = nowMs - this.#answeredAtMs > OUTAGE.afterMs;
       const isFull = this.#topics.some(({ ledger }) => ledger.openCount >= OPEN_COUNT_MAX);
-      const inFlightMax = isOutage ? OUTAGE.inFlightMax : IN_FLIGHT_MAX;
+      const inFlightMax = isOutage ? OUTAGE.inFlightMax : this.#inFlightMax;
       while (this.#perSecond > 0 && this.#nextDueAtMs <= nowMs) {
         const hasRoom = !isFull && this.#inFlightCount < inFlightMax;
         const isOverdue = nowMs - this.#nextDueAtMs > BEHIND_MS_MAX;
@@ -211,12 +220,15 @@ export class Loader {
     const isBlocked = wanted?.type === 'ordered' && this.#freeGroups.length === 0;
     const topic = wanted === undefined || isBlocked ? this.#topics[0]! : wanted; // The first is plain.
     const isRepeat = topic.type === 'keyed' && this.#keysToRepeat.length > REPEAT_DISTANCE;
+    const begunAtMs = this.#world.clock.monotonicMs();
     this.#inFlightCount++;
+    this.#sample.begunCount++;
     const isAnswered = await (isRepeat ? this.#repeatKey() : this.#sendNew(topic));
     this.#inFlightCount--;
     if (!isAnswered) return;
     const nowMs = this.#world.clock.monotonicMs();
     this.#sample.acknowledgedCount++;
+    if (nowMs - begunAtMs <= TIMELY_MS) this.#sample.timelyCount++;
     this.#sample.gapMs = Math.max(this.#sample.gapMs, nowMs - this.#answeredAtMs);
     this.#answeredAtMs = nowMs;
     recordLatency(this.#sample.latencies, nowMs - dueAtMs);

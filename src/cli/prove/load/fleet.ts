@@ -16,6 +16,12 @@ const TICK_MS = 250;
 /** Beyond this many points, the timeline halves its resolution. */
 const POINT_COUNT_MAX = 600;
 
+const BUSY_SHARE_MAX = 0.85;
+// biome-ignore format: one list
+const COUNTS = [
+  'dueCount', 'begunCount', 'acknowledgedCount', 'timelyCount', 'deliveryCount', 'troubleCount',
+] as const;
+
 /** The load during a span of time. */
 export class Window {
   readonly sample: Sample = emptySample();
@@ -30,8 +36,7 @@ export class Window {
 
   add(other: Pick<Window, 'sample' | 'endMs' | 'busyMs'>): this {
     const { sample } = this;
-    for (const name of ['dueCount', 'acknowledgedCount', 'deliveryCount', 'troubleCount'] as const)
-      sample[name] += other.sample[name];
+    for (const name of COUNTS) sample[name] += other.sample[name];
     sample.gapMs = Math.max(sample.gapMs, other.sample.gapMs);
     addLatencies(sample.latencies, other.sample.latencies);
     this.endMs = other.endMs;
@@ -39,7 +44,12 @@ export class Window {
     return this;
   }
 
-  perSecond(name: 'acknowledgedCount' | 'deliveryCount'): number {
+  /** A load process had no time left. */
+  get isBusy(): boolean {
+    return this.busyMs > BUSY_SHARE_MAX * (this.endMs - this.beginMs);
+  }
+
+  perSecond(name: (typeof COUNTS)[number]): number {
     return (this.sample[name] * SECOND_MS) / Math.max(1, this.endMs - this.beginMs);
   }
 
@@ -51,6 +61,8 @@ export class Window {
 export class Fleet {
   /** Sends a second, of all processes together. */
   perSecond = 0;
+  /** The processes then keep many more sends open. */
+  isOverloading = false;
   /** The latest report of each process. */
   reports: readonly LoaderReport[] = [];
   timeline: Window[] = [];
@@ -141,7 +153,10 @@ export class Fleet {
 
   async #tickUntilStopped(): Promise<void> {
     while (await pause(this.#clock, TICK_MS, this.#stop.signal))
-      await this.#tick({ perSecond: this.perSecond / Math.max(1, this.#loaders.length) });
+      await this.#tick({
+        perSecond: this.perSecond / Math.max(1, this.#loaders.length),
+        isOverload: this.isOverloading,
+      });
   }
 
   async #tick(order: LoaderOrder): Promise<void> {

@@ -11,7 +11,6 @@ const STEP_COUNT_MAX = 30;
 const PRECISION = 1.25;
 const ANSWERED_SHARE_MIN = 0.9;
 const BACKLOG_SECONDS_MAX = 0.75;
-const BUSY_SHARE_MAX = 0.85;
 const SETTLE_MS_MAX = 5_000;
 
 export interface RateFound {
@@ -68,8 +67,7 @@ async function tryRate(fleet: Fleet, perSecond: number, p99MsMax: number) {
     p99Ms <= p99MsMax &&
     window.perSecond('acknowledgedCount') >= ANSWERED_SHARE_MIN * perSecond &&
     !isBehind(fleet, perSecond);
-  const isBusy = window.busyMs > BUSY_SHARE_MAX * (window.endMs - window.beginMs);
-  return { p99Ms: holds ? p99Ms : null, isBusy };
+  return { p99Ms: holds ? p99Ms : null, isBusy: window.isBusy };
 }
 
 function isBehind(fleet: Fleet, perSecond: number): boolean {
@@ -79,9 +77,13 @@ function isBehind(fleet: Fleet, perSecond: number): boolean {
 }
 
 /** Lets the queues of an overload empty. */
-async function settle(fleet: Fleet, perSecond: number): Promise<void> {
+export async function settle(
+  fleet: Fleet,
+  perSecond: number,
+  msMax = SETTLE_MS_MAX,
+): Promise<void> {
   fleet.perSecond = perSecond / 2;
-  const endMs = fleet.nowMs + SETTLE_MS_MAX;
+  const endMs = fleet.nowMs + msMax;
   do await fleet.measure(1);
   while (isBehind(fleet, perSecond / 2) && fleet.nowMs < endMs);
 }

@@ -1,4 +1,4 @@
-/** Drawings on one time axis, as inline SVG. The reports of `prove` and of the fault suite are made of them. */
+/** Drawings, most of them on one time axis, as inline SVG. The reports of `prove` and of the fault suite are made of them. */
 import { countText } from '../../../base/count-text.ts';
 import { escaped } from './html.ts';
 
@@ -95,6 +95,23 @@ export function drawRates(
   );
 }
 
+/** Rates against the offered rate, which takes the place of time in the series and the axis. */
+export function drawAgainstOffered(series: readonly Series[], axis: Axis): string {
+  const { top, y } = scaleOf(series);
+  const rates = [0, top / 2, top].map((rate) => yTick(y(rate), `${countText(rate)}/s`, axis));
+  const offered = (series[0]?.points ?? []).map(
+    ([rate]) =>
+      `<text x="${axis.x(rate)}" y="${PLOT_HEIGHT + 14}" text-anchor="end">${countText(rate)}/s</text>`,
+  );
+  const dots = series.flatMap(({ color, points }) =>
+    points.map(
+      ([x, rate]) => `<circle cx="${axis.x(x)}" cy="${y(rate ?? 0)}" r="3" fill="${color}"/>`,
+    ),
+  );
+  const lines = series.map((each) => line(each, axis, y));
+  return framed(PLOT_HEIGHT, [...rates, ...offered, ...lines, ...dots].join(''));
+}
+
 /** A linear scale from 0 to a round number at or above all values. */
 export function scaleOf(series: readonly Series[]) {
   const highest = Math.max(
@@ -179,7 +196,11 @@ export function svg(height: number, content: string, axis: Axis): string {
         `<text x="${x}" y="${height + 14}" text-anchor="middle">${stepS < 60 ? `${s} s` : `${s / 60} min`}</text>`,
     );
   }
-  return `<svg viewBox="0 0 ${WIDTH} ${height + AXIS_HEIGHT}" width="${WIDTH}" role="img">${ticks.join('')}${content}</svg>`;
+  return framed(height, ticks.join('') + content);
+}
+
+function framed(height: number, content: string): string {
+  return `<svg viewBox="0 0 ${WIDTH} ${height + AXIS_HEIGHT}" width="${WIDTH}" role="img">${content}</svg>`;
 }
 
 function tenths(value: number): number {

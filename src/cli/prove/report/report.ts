@@ -9,7 +9,16 @@ import { checkRows, rateSentence } from '../output.ts';
 import { planRows } from '../plan.ts';
 import type { ProveResult, Verdict } from '../verdict.ts';
 import { type Cell, escaped, figure, legend, page, table } from './html.ts';
-import { axisTo, COLORS, drawLatencies, drawRates, latencyY, line, type Series } from './plots.ts';
+import {
+  axisTo,
+  COLORS,
+  drawAgainstOffered,
+  drawLatencies,
+  drawRates,
+  latencyY,
+  line,
+  type Series,
+} from './plots.ts';
 
 const LABEL_ROOM = 64;
 const FAULTS_SHOWN_MAX = 100;
@@ -32,6 +41,7 @@ export function reportOf(
     `<p class="note">mq-raft prove: ${escaped(plan.where)}. ${timeText(startedAtMs)} UTC, ${ageText(tookMs)}.</p>`,
     tiles(result),
     ...plots(result),
+    overloadPlot(result),
     section('Faults', faultTable(result)),
     section(
       'Examples of what was found',
@@ -92,6 +102,28 @@ function plots({ faults, timeline }: ProveResult): readonly string[] {
       ]),
     ),
   ];
+}
+
+function overloadPlot({ overload }: ProveResult): string {
+  const last = overload.at(-1);
+  if (last === undefined) return '';
+  const series = (color: string, name: 'begun' | 'goodput'): Series => ({
+    color,
+    points: overload.map((point) => [point.offered, point[name]]),
+  });
+  const limit = overload.find(({ isClientLimit }) => isClientLimit);
+  return figure(
+    'Goodput against offered load',
+    drawAgainstOffered(
+      [series(COLORS.slow, 'begun'), series(COLORS.line, 'goodput')],
+      axisTo(last.offered, LABEL_ROOM),
+    ),
+    legend([
+      ['acknowledged within 3 s', COLORS.line],
+      ['sends that this client could begin', COLORS.slow],
+    ]) +
+      (limit === undefined ? '' : `This client had no CPU left at ${countText(limit.offered)}/s.`),
+  );
 }
 
 function faultTable({ faults }: ProveResult): string {
