@@ -21,9 +21,9 @@ const COMBINATIONS: readonly (readonly [name: string, rows: readonly string[]])[
 ];
 const MIXED: readonly WorkloadName[] = ['queue', 'offsets', 'idempotent', 'admin', 'official'];
 
-/** All that need no older program. */
+/** All that need no older program, and leave the machine to the others. */
 function rowsOfGrid(): readonly string[] {
-  return ROWS.map(({ name }) => name).filter((name) => name !== 'upgrade');
+  return ROWS.map(({ name }) => name).filter((name) => name !== 'upgrade' && name !== 'overload');
 }
 
 export interface GridShape {
@@ -87,5 +87,6 @@ export function cellsOf({ seed, seconds, isTogether }: GridShape): readonly Grid
   add('mix-sites', [], ['sites'], 3);
   add('mix-machines', [], ['machines'], 3);
   add('mix-bank', ['power-one', 'power-all', 'partition'], ['bank'], 3);
+  add('mix-overload', ['overload'], ['queue', 'ordered', 'offsets', 'admin'], 3);
   return cells;
 }

@@ -44,6 +44,15 @@ suite('fault suite', { timeout: 280_000 }, () => {
     equal(readEvidence(folder).faults.filter(({ skipped }) => skipped === null).length, 2);
   });
 
+  test('overload', async () => {
+    const options = cell([[1_000, { kind: 'overload', multiple: 5, lastsMs: 12_000 }]], {
+      workloads: ['queue', 'ordered'],
+      seconds: 20,
+    });
+    deepEqual(await anomaliesOf(options, folder), []);
+    ok(/refused [1-9]/.test(readEvidence(folder).faults[0]?.note ?? ''));
+  });
+
   test('rot in a different place of every running node', async () => {
     const rot = { kind: 'damageLog', damage: 'bitFlip', isHelix: true, isLive: true } as const;
     const step: Step = { ...rot, target: { pick: 'all' }, salt: 3, downMs: 200 };

@@ -1,5 +1,6 @@
 /** The processes themselves: none ended unasked, none forgot its term or vote, no two led in one term; and the run came to its end. */
 import type { Evidence, NodeLine, StatusLine } from '../history/evidence.ts';
+import { COLLAPSED } from '../nemesis/overload.ts';
 import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
 
 /** While one of these is at work a node may be one that remembers less. */
@@ -18,6 +19,7 @@ export function checkNodes(evidence: Evidence): Verdict {
     ...votes.flatMap(forgottenVote),
     ...twoLeaders(statuses),
     ...changedStores(statuses, evidence),
+    ...collapses(evidence),
     ...summary.problems.map((what): Anomaly => ({ kind: 'not-recovered', what })),
     ...faults
       .filter(({ note }) => note.includes('NOT WHOLE'))
@@ -86,6 +88,18 @@ function forgottenVote({ led, disk }: VoteBeforePowerCut): readonly Anomaly[] {
   const vote = votedFor === null ? 'no vote' : `a vote for ${votedFor}`;
   const what = `${node} led term ${led.term} at ${led.atMs} ms, and after a power cut its disk had term ${term} and ${vote} at ${atMs} ms`;
   return [{ kind: 'vote-forgotten', what }];
+}
+
+/** Where overload is the only fault, it must cost neither the goodput nor the leader's term. */
+function collapses({ faults, statuses }: Evidence): readonly Anomaly[] {
+  if (faults.some(({ kind }) => kind !== 'overload')) return [];
+  return faults.flatMap(({ beginMs, endMs, note }): readonly Anomaly[] => {
+    const during = statuses.filter(({ atMs }) => beginMs <= atMs && atMs <= endMs);
+    const terms = [...new Set(during.map(({ term }) => term))];
+    if (terms.length <= 1 && !note.includes(COLLAPSED)) return [];
+    const what = `the overload at ${Math.round(beginMs)} ms had the terms ${terms.join(', ')}; ${note}`;
+    return [{ kind: 'collapsed', what }];
+  });
 }
 
 function twoLeaders(statuses: readonly StatusLine[]): readonly Anomaly[] {

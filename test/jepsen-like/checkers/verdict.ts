@@ -47,6 +47,7 @@ export type AnomalyKind =
   | 'vote-forgotten'
   | 'two-leaders'
   | 'store-changed'
+  | 'collapsed'
   | 'not-recovered';
 
 export interface Anomaly {

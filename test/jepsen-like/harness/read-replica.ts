@@ -19,6 +19,7 @@ import type { Command } from '../../../src/store/state/features/commands.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
 import { openDerivedState } from '../../../src/store/state/open-derived-state.ts';
 import type { FirstAttempts, ReplicaLog, StoredPlace } from '../history/evidence.ts';
+import { FLOOD_TOPIC } from '../nemesis/overload.ts';
 import { readBody } from '../workloads/body.ts';
 
 /** An entry in so many has its digest written down. */
@@ -95,7 +96,7 @@ function onEntry({ header, body }: WalkedEntry): 'goOn' {
         damages.push(`${name} at ${other.physicalOffset} and at ${place.physicalOffset}`);
       }
       places.set(name, place);
-      process.stdout.write(`${JSON.stringify(place)}\n`);
+      if (topic !== FLOOD_TOPIC) process.stdout.write(`${JSON.stringify(place)}\n`);
     }
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error;

@@ -15,6 +15,7 @@ import { damageLog, damageSuperblock, deleteDerived } from './files.ts';
 import { forgottenByAll } from './forgotten-by-all.ts';
 import { clone, oldCopy, stranger, wipe } from './identity.ts';
 import { membership, replaceDead, transferStorm } from './operators.ts';
+import { overload } from './overload.ts';
 import { kill, pause, rollingRestart, rollingUpgrade } from './processes.ts';
 import { replaceMember } from './replace-member.ts';
 import { compactPast } from './retention.ts';
@@ -198,6 +199,8 @@ function neededBy(step: Step, names: readonly string[]): string[] {
       return ['the network of clients'];
     case 'transferStorm':
       return ['the leadership'];
+    case 'overload':
+      return ['the flood'];
     case 'membership':
     case 'replaceDead':
       return ['the membership'];
@@ -254,6 +257,8 @@ function perform({ step, ...rest }: FaultContext): Promise<string> {
       return rollingRestart({ ...rest, step });
     case 'transferStorm':
       return transferStorm({ ...rest, step });
+    case 'overload':
+      return overload({ ...rest, step });
     case 'membership':
       return membership({ ...rest, step });
     case 'replaceDead':

@@ -1,5 +1,5 @@
 /**
- * The rows of the table of faults, P1 to P20, each as a maker of steps from a random stream. A row is
+ * The rows of the table of faults, P1 to P21, each as a maker of steps from a random stream. A row is
  * what one asks for by name; a step is one fault of it.
  */
 import type { Prng } from '../../prng.ts';
@@ -327,10 +327,17 @@ const CLIENT_CUT: RowMaker = {
   }),
 };
 
+const OVERLOAD: RowMaker = {
+  id: 'P21',
+  name: 'overload',
+  gapMsMax: 3_000,
+  make: ({ random }) => ({ kind: 'overload', multiple: random.pick([2, 5, 10]), lastsMs: 12_000 }),
+};
+
 export const ROWS: readonly RowMaker[] = [
   ...[KILL, PAUSE, PARTITION, ONE_WAY, SLOW, POWER_ONE, SYNC_ERROR, STALL, FULL, POWER_ALL],
   ...[ROT, SIDE_FILES, LOST_DIRECTORY, TWINS, MEMBERSHIP, REPLACE, TRANSFERS, ROLLING],
-  ...[CLOCK, CLIENT_CUT, RETENTION, UPGRADE],
+  ...[CLOCK, CLIENT_CUT, RETENTION, UPGRADE, OVERLOAD],
 ];
 export type FaultRow = string;
 

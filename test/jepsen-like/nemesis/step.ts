@@ -120,6 +120,8 @@ export type Step =
   /** A process of another cluster that calls this one's nodes by the name of the target. */
   | { readonly kind: 'stranger'; readonly target: Target; readonly lastsMs: number }
   | { readonly kind: 'transferStorm'; readonly lastsMs: number }
+  /** After the peak has been measured. */
+  | { readonly kind: 'overload'; readonly multiple: number; readonly lastsMs: number }
   /** `operators`: how many make each change at the same time. */
   | {
       readonly kind: 'membership';
