@@ -7,7 +7,7 @@ import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,
 } from '../../src/protocol/remoting/codes.ts';
-import { GROUP, TOPIC } from './broker-fixture.ts';
+import { GROUP, outgoing, TOPIC } from './broker-fixture.ts';
 import { numberIn, openClassic } from './classic-client.ts';
 
 const CONSUMER = { consumerGroup: GROUP, clientId: 'one' };
@@ -120,7 +120,7 @@ test('each response has the header form of its request', async (t) => {
 });
 
 test('a held pull ends when its own tag comes, and the next passes over the others', async (t) => {
-  const { clock, consumer, tool } = await start(t);
+  const { clock, consumer, serve, tool } = await start(t);
   const send = (tag: string) =>
     tool.ask(REQUEST.sendMessageV2, { ...SEND, i: `TAGS\x01${tag}` }, tag);
   await send('other');
@@ -131,7 +131,9 @@ test('a held pull ends when its own tag comes, and the next passes over the othe
   const held = consumer.ask(REQUEST.pullMessage, { ...PULL, ...hold }).finally(() => {
     isAnswered = true;
   });
-  await Promise.all(Array.from({ length: 1_000 }, () => send('other')));
+  // In one entry: the port would admit so many sends in several steps.
+  const messages = Array.from({ length: 1_000 }, () => outgoing({ tag: 'other' }));
+  await serve({ kind: 'send', messages, queueId: 0 }, 'sent');
   await send('wanted');
   while (!isAnswered) await clock.advanceSettling(0);
   const queueOffset = numberIn(await held, 'nextBeginOffset');
