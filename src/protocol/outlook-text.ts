@@ -45,15 +45,17 @@ export function droppedPhrase(each: Holder): Worded {
 
 export function wayOutPhrase({
   group,
+  isBroadcast,
   isDropped,
   of,
   topic,
-}: Backlog & Pick<Holder, 'isDropped'>): Worded {
+}: Backlog & Pick<Holder, 'isBroadcast' | 'isDropped'>): Worded {
   const parent = topicOfLiteHome(topic);
   const [groupWord, topicWord] = [argumentOf(group), argumentOf(parent ?? topic)];
   const purge = verbatim(`\`mq-raft topic purge ${topicWord}\``);
   if (group === '') return worded('startConsumerOrPurge', { purge });
   if (isDropped) return worded('endSubscription', { group: groupWord, topic: topicWord });
+  if (isBroadcast) return worded('startOrForget', { group: groupWord, topic: topicWord });
   if (parent !== null) return worded('consumeOrExpire', { purge, topic: topicWord });
   if (of === 'deadLetters') return worded('replayOrPurge', { group: groupWord, purge });
   return worded('consumeOrSkip', { group: groupWord, topic: topicWord });

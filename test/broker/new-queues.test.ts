@@ -4,9 +4,9 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { PULL_LIMITS, READERS } from '../../src/broker/common/limits/pull.ts';
-import { broadcastersOf } from '../../src/broker/group/core/consume/reader-starts.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
+import { broadcastersOf } from '../../src/store/state/features/keeping/broadcasters.ts';
 import { type Fixture, GROUP, TOPIC } from './broker-fixture.ts';
 import { type ClassicClient, numberIn, openClassic, openClassicAt } from './classic-client.ts';
 import { ClassicMember, type MemberOptions } from './classic-member.ts';
@@ -142,7 +142,7 @@ test('a broadcasting member that reconnects is not recorded as a second one befo
   deepEqual(await member.consume(), []);
   await member.heartbeat();
   deepEqual(await member.consume(), ['one']);
-  equal(broadcastersOf(replica.state, GROUP, TOPIC).length, 1);
+  equal(broadcastersOf(replica.state.tables, GROUP, TOPIC).length, 1);
 });
 
 test('a broadcasting member that was stopped starts a topic that was created again at its first message', async (t) => {
@@ -227,7 +227,10 @@ test('beyond the limit, a new broadcasting member is refused, and a stopped one 
     subVersion: 1,
   });
   equal(refusal.code, CODE.noPermission);
-  match(refusal.remark ?? '', /"billing" has had 4096 broadcasting members.*group delete billing/);
+  match(
+    refusal.remark ?? '',
+    /"billing" has had 4096 broadcasting members.*group unsubscribe billing .*--stopped-members/,
+  );
   deepEqual(await read({ ...BROADCASTING, queueId: 1, clientId: 'c0' }), ['one']);
 });
 

@@ -160,8 +160,10 @@ test('a subscription is written once, and ends with its topic or its group', asy
   equal((await lags('other'))[0], 0);
 });
 
-test('a broadcasting group has no lag, and retention waits only for members that run', async (t) => {
-  const { churn, clock, join, keptIn, lags, send } = await open(t);
+test('a broadcasting group has no lag, and a topic that keeps nothing waits only for members that run', async (t) => {
+  const { churn, clock, join, keptIn, lags, send, serve } = await open(t);
+  const change = { topic: TOPIC, mayCreate: false, messageTypes: [], keepsUnconsumed: false };
+  await serve({ kind: 'topicChange', ...change }, 'topicChanged');
   const fast = await join({ clientId: 'fast', messageModel: 'BROADCASTING' });
   const slow = await join({ clientId: 'slow', messageModel: 'BROADCASTING' });
   await slow.consume();

@@ -295,6 +295,12 @@ export class Witness {
         if (isEnded && each.brokerGroup === brokerGroup)
           each.untilMs = Math.min(each.untilMs, atMs);
       }
+    } else if (command.kind === 'groupLeave' && command.isUnsubscribed === true) {
+      for (const each of subscriptions) {
+        const isEnded = each.group === command.group && command.topics.includes(each.topic);
+        if (isEnded && each.brokerGroup === brokerGroup)
+          each.untilMs = Math.min(each.untilMs, atMs);
+      }
     } else if (command.kind === 'deliver') {
       for (const { copy, localOffset, removedIndex, topic } of this.#watched.get(brokerGroup)!) {
         if (topic !== command.topic || removedIndex !== Infinity) continue;
@@ -363,6 +369,7 @@ const MOVING: readonly Command['kind'][] = [
   'queueReset',
   'spanReset',
   'groupDelete',
+  'groupLeave',
   'deadLetterCopied',
 ];
 
@@ -371,6 +378,8 @@ function moveBy(command: Command, { copy, localOffset, topic }: Watched): CopyEv
   switch (command.kind) {
     case 'groupDelete':
       return command.withOffsets ? 'rewind' : null;
+    case 'groupLeave':
+      return command.isUnsubscribed === true && command.topics.includes(topic) ? 'rewind' : null;
     case 'offsetSave': {
       const { cause, isSkipping, keepsLater, queueId, queueOffset } = command;
       if (!isItsQueue(command.topic, queueId)) return null;

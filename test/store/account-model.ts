@@ -137,6 +137,8 @@ export class AccountModel {
   }
 
   #command(command: Command, place: Parameters<Model['command']>[1]): void {
+    if (command.kind === 'groupLeave' && command.isUnsubscribed === true)
+      for (const name of command.topics) this.#unsubscribe(command.group, name);
     const touched = [...this.#model.topics].filter(
       ([name]) =>
         MOVING.includes(command.kind) && (!('topic' in command) || command.topic === name),
@@ -156,6 +158,20 @@ export class AccountModel {
         retained - retainedIn(topic);
       for (const [group, before] of lists) this.#compare(command, [name, topic], group, before);
     }
+  }
+
+  #unsubscribe(group: string, name: string): void {
+    const topic = this.#model.topics.get(name);
+    if (topic === undefined) return;
+    const { broadcasting, clustering, groups, liteReaders } = this.#booksOf(topic);
+    const lostCount =
+      groups.has(group) && !broadcasting.has(group) ? unfinishedOf(topic, group).size : 0;
+    const key = `${name} ${group} unsubscribed`;
+    if (lostCount > 0) this.losses.set(key, (this.losses.get(key) ?? 0) + lostCount);
+    for (const each of [broadcasting, clustering, groups, liteReaders]) each.delete(group);
+    if (hasOffsetIn(topic, group)) topic.pulling.forget(group);
+    for (const each of topic.progress.keys())
+      if (each.startsWith(`${group}/`)) topic.progress.delete(each);
   }
 
   #dropBroadcastOffsets(group: string): void {

@@ -169,6 +169,8 @@ export class Model {
       case 'broadcastRewind':
       case 'staleFilePut':
       case 'filtersPut':
+      case 'broadcastOffsetsPut':
+      case 'broadcastersForget':
       case 'epochEnter':
       case 'groupUse':
         // test/broker/true-lag.test.ts looks at what follows from it.

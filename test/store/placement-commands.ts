@@ -1,6 +1,6 @@
 /** Generators of the commands that copy the catalogue and place queues, for commands.test.ts. */
 import fc from 'fast-check';
-import { PhysicalOffset } from '../../src/base/units.ts';
+import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import { COMMAND_CAUSES } from '../../src/protocol/requests/account.ts';
 import { PHASES } from '../../src/protocol/requests/catalogue.ts';
 import type { Command } from '../../src/store/state/features/commands.ts';
@@ -91,6 +91,34 @@ export const PLACEMENT_COMMANDS: readonly fc.Arbitrary<Command>[] = [
       queueId: aU32,
       epoch: aU32,
       member: aName,
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('broadcastOffsetsPut' as const),
+      offsets: fc.array(
+        fc.record(
+          {
+            topicNumber: aU32,
+            group: aName,
+            clientId: aName,
+            queueId: aU32,
+            queueOffset: aU32.map(QueueOffset),
+          },
+          PLAIN,
+        ),
+        { maxLength: 2 },
+      ),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('broadcastersForget' as const),
+      group: aName,
+      topic: aName,
+      clientIds: fc.array(aName, { maxLength: 2 }),
     },
     PLAIN,
   ),

@@ -1,6 +1,7 @@
 /** `mq-raft group unsubscribe`. */
 
 import type { Command } from 'commander';
+import { printable } from '../../base/printable.ts';
 import {
   type DiscardCounts,
   discardedCount,
@@ -12,10 +13,12 @@ import type { Invocation, Run } from '../invocation/invocation.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
 import { discardsJson, discardsText } from '../output/discards.ts';
 import { jsonLine } from '../output/json.ts';
+import { plural } from '../output/text.ts';
 import { askAll } from './unused-groups.ts';
 
 interface Options {
   readonly topic: string;
+  readonly stoppedMembers?: boolean;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
 }
@@ -34,11 +37,21 @@ export function addUnsubscribeCommand(groupCommand: Command, run: Run): void {
     .description("end a consumer group's subscription to a topic")
     .argument('<group>', 'consumer group')
     .requiredOption('--topic <topic>', 'the topic that its members no longer read')
+    .option('--stopped-members', 'only the broadcasting members that do not run now')
     .option('--dry-run', 'show what would be discarded, and change nothing')
     .option('--yes', 'do not ask')
     .addHelpText('after', HELP)
     .action((group: string, options: Options, command: Command) =>
-      run(command, (invocation) => unsubscribe(invocation, group, options), 'write'),
+      run(
+        command,
+        (invocation) =>
+          (options.stoppedMembers === true ? forgetStopped : unsubscribe)(
+            invocation,
+            group,
+            options,
+          ),
+        'write',
+      ),
     );
 }
 
@@ -48,7 +61,11 @@ async function unsubscribe(
   { dryRun: isDryRun = false, topic, yes: isAgreed = false }: Options,
 ): Promise<CliExit> {
   const request = { kind: 'groupUnsubscribe', group, topic } as const;
-  const { ids, parts: confirmed } = await askAll(invocation, {
+  const {
+    ids,
+    members = [],
+    parts: confirmed,
+  } = await askAll(invocation, {
     ...request,
     isDryRun: true,
     confirmed: [],
@@ -56,7 +73,10 @@ async function unsubscribe(
   const textOf = (parts: readonly UnsubscribedPart[], verb: string): string => {
     if (parts.length === 0)
       return `consumer group ${group} has no subscription to topic ${topic}\n`;
-    const lost = discardsText(totalOf(parts));
+    const lost =
+      members.length > 0
+        ? 'all that its broadcasting members have not pulled'
+        : discardsText(totalOf(parts));
     return `consumer group ${group} ${verb} from topic ${topic},\ndiscarding ${lost}\n`;
   };
   let parts = confirmed;
@@ -81,6 +101,44 @@ async function unsubscribe(
   };
   const text = textOf(parts, isDryRun ? 'would be unsubscribed' : 'unsubscribed');
   invocation.print(invocation.output === 'json' ? jsonLine(json) : text);
+  return CLI_EXIT.ok;
+}
+
+async function forgetStopped(
+  invocation: Invocation,
+  group: string,
+  { dryRun: isDryRun = false, topic, yes: isAgreed = false }: Options,
+): Promise<CliExit> {
+  const request = { kind: 'groupUnsubscribe', group, topic, confirmed: [] } as const;
+  const { ids, members = [] } = await askAll(invocation, {
+    ...request,
+    isDryRun: true,
+    only: { clientIds: [] },
+  });
+  const running = new Set(
+    members.flatMap(({ clientId, isRunning }) => (isRunning ? clientId : [])),
+  );
+  const clientIds = [...new Set(members.map(({ clientId }) => clientId))].filter(
+    (each) => !running.has(each),
+  );
+  const textOf = (verb: string): string =>
+    clientIds.length === 0
+      ? `consumer group ${group} has no stopped broadcasting member in topic ${topic}\n`
+      : `consumer group ${group} ${verb} ${plural(clientIds.length, 'stopped member')},\ndiscarding what each has not pulled of topic ${topic}:\n${clientIds.map((each) => `  ${printable(each)}\n`).join('')}`;
+  if (!isDryRun && clientIds.length > 0) {
+    const details = () => textOf('will forget');
+    await typedConfirmation(invocation, {
+      what: 'group unsubscribe',
+      word: topic,
+      isAgreed,
+      details,
+    });
+    await askAll(invocation, { ...request, isDryRun, only: { clientIds }, ids });
+  }
+  const json = { kind: 'membersUnsubscribed', group, topic, isDryRun, clientIds };
+  invocation.print(
+    invocation.output === 'json' ? jsonLine(json) : textOf(isDryRun ? 'would forget' : 'forgot'),
+  );
   return CLI_EXIT.ok;
 }
 

@@ -29,6 +29,8 @@ export const retentionZh: Readonly<Record<keyof typeof RETENTION, string>> = {
   needsNamedTopics: '消费者组的成员应读取该组订阅过的所有主题',
   endSubscription:
     '如果不再需要该主题，请结束订阅：`mq-raft group unsubscribe {group} --topic {topic}`',
+  startOrForget:
+    '请启动其已停止的成员，或遗忘它们：`mq-raft group unsubscribe {group} --topic {topic} --stopped-members`',
   replayOrPurge: '请重放：`mq-raft dlq replay {group} --all`，或丢弃它们：<purge>',
   consumeOrSkip:
     '请运行其消费者，或跳过这些消息：`mq-raft group reset-offset {group} --topic {topic} --to latest`',

@@ -32,6 +32,8 @@ export const RETENTION = {
   needsNamedTopics: 'the members of a consumer group read all topics that it has subscribed to',
   endSubscription:
     'if it no longer needs the topic, end the subscription: `mq-raft group unsubscribe {group} --topic {topic}`',
+  startOrForget:
+    'start its stopped members, or forget them: `mq-raft group unsubscribe {group} --topic {topic} --stopped-members`',
   replayOrPurge: 'replay them: `mq-raft dlq replay {group} --all`, or discard them: <purge>',
   consumeOrSkip:
     'run its consumers, or skip them: `mq-raft group reset-offset {group} --topic {topic} --to latest`',

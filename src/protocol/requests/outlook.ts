@@ -35,6 +35,8 @@ const holder = {
   isLooming: field(9, optional(flag)),
   /** The consumer group has running members, and none of them names the topic. */
   isDropped: field(8, optional(flag)),
+  /** The consumer group broadcasts, and the backlog is that of the member that is furthest behind. */
+  isBroadcast: field(10, optional(flag)),
 };
 
 export const retentionOutlook = defineRequest('retentionOutlook', 1028, {

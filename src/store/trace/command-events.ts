@@ -229,5 +229,5 @@ type NotAboutQueued = Listed<`
   topicMaxRetentionPut topicMoveEnd topicMovePut topicPut topicRetentionPut topicTypesPut userDelete userPut
   userSecretPut userSecretReseal userSecretRotate
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut
-  messagesCarry queueThin filtersPut
+  messagesCarry queueThin filtersPut broadcastOffsetsPut broadcastersForget
 `>;

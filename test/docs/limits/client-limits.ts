@@ -250,12 +250,12 @@ export const CLIENT_SECTIONS: readonly Section[] = [
       [
         'Pairs of broadcasting member and queue',
         count(PULL.broadcastQueuesMax),
-        'retention by size does not wait for the least recent',
+        'the progress of the least recent is not recorded, so retention keeps more for them',
       ],
       [
         'Broadcasting members of one group, counted in each topic',
         count(READERS.perGroupMax),
-        'the pulls of a new one are refused until the group is deleted',
+        'the pulls of a new one are refused until stopped ones are forgotten',
       ],
     ],
   },

@@ -249,6 +249,28 @@ export async function replayLetter(stage: Stage, isCopy: boolean): Promise<boole
   return replay.isDone;
 }
 
+async function unsubscribe(stage: Stage): Promise<boolean> {
+  const { operator, random, timeline } = stage;
+  const group = random.pick(stage.groups);
+  if (group.isClosed) return false;
+  group.isClosed = true;
+  for (const seat of group.seats) group.stop(seat);
+  await timeline.sleep(DEPARTURE_MS);
+  const subject = { group: group.name, topic: random.pick(group.reader.topics) };
+  const request = { kind: 'groupUnsubscribe', ...subject, actor: 'ann' } as const;
+  const answer = await decide(stage, { kind: 'unsubscription', ...subject }, async () => {
+    const plan = await operator.ask({ ...request, isDryRun: true, confirmed: [] });
+    return (
+      plan && operator.ask({ ...request, isDryRun: false, confirmed: plan.parts, ids: plan.ids })
+    );
+  });
+  // Retention has its chance before the members subscribe again.
+  await timeline.sleep(random.pick([0, SETTLE_MS]));
+  group.isClosed = false;
+  for (const seat of group.seats) group.start(seat);
+  return (answer?.parts.length ?? 0) > 0;
+}
+
 export const DECISIONS: readonly Feature[] = [
   {
     name: 'reset',
@@ -330,6 +352,7 @@ export const DECISIONS: readonly Feature[] = [
       return answer !== null;
     },
   },
+  { name: 'unsubscribed', perMinute: 0.7, act: unsubscribe },
   {
     name: 'retention by size',
     perMinute: 'once',

@@ -2,6 +2,7 @@
  * The account of a topic lies within what applications did and heard. The bounds meet where no answer was lost, no message
  * was stored twice, and no decision has touched a message.
  */
+
 import {
   addressedCopiesOf,
   chosenFromMs,
@@ -15,6 +16,7 @@ import {
 } from './copies.ts';
 import type { Excuse } from './excuses.ts';
 import type { Copy, CopyEvent, Interval, Place, Reader, Send } from './facts.ts';
+import { endsReading } from './facts.ts';
 import { firstPollOf } from './known.ts';
 import type { Ledger } from './ledger.ts';
 
@@ -149,7 +151,7 @@ function boundsOfConsumption(
   const settled = { acknowledged: 0, dead: 0 };
   for (const send of sure) {
     const ends = endsOf(ledger, reader, send);
-    const excuses = ends.map((end) => excuseOf(ledger, reader, end));
+    const excuses = ends.map((end) => excuseOf(ledger, reader, send.topic, end));
     const end = ends[excuses.lastIndexOf(null)];
     if (ends.length > 0) ledger.judges('the account of a consumer group', end ? null : excuses[0]!);
     if (end !== undefined) settled[end.kind]++;
@@ -165,7 +167,9 @@ function boundsOfConsumption(
       takingsOf(ledger, { reader, send }, copy).length > 0 ||
       ledger.leavingOf(send, copy) !== undefined;
     const unknown = isUnknownToNewTopic(ledger, reader, send) ? 'topicDeletion' : null;
-    const forgotten = isForgotten(ledger, reader, copy.storedMs) ? 'groupDeletion' : unknown;
+    const forgotten = isForgotten(ledger, reader, send.topic, copy.storedMs)
+      ? 'groupDeletion'
+      : unknown;
     return ledger.judges('the account of a filter', isTaken ? 'takenUnfinished' : forgotten);
   });
   // A broker group that rejoins stores again what a conversion has left unfinished, and moves the offset past it.
@@ -239,8 +243,13 @@ function lossesOf({ siteLosses }: Ledger, copies: readonly Copy[]): readonly Int
 }
 
 /** An acknowledgement also gets an OK, and a letter is also written, if a decision has just ended the delivery. */
-function excuseOf(ledger: Ledger, reader: Reader, { copies, fromMs, untilMs }: End): Excuse | null {
-  if (isForgotten(ledger, reader, fromMs)) return 'groupDeletion';
+function excuseOf(
+  ledger: Ledger,
+  reader: Reader,
+  topic: string,
+  { copies, fromMs, untilMs }: End,
+): Excuse | null {
+  if (isForgotten(ledger, reader, topic, fromMs)) return 'groupDeletion';
   if (lossesOf(ledger, copies).some((loss) => loss.fromMs <= untilMs && fromMs <= loss.untilMs))
     return 'endUndone';
   const isEnded = copies.some(
@@ -251,11 +260,14 @@ function excuseOf(ledger: Ledger, reader: Reader, { copies, fromMs, untilMs }: E
   return isEnded ? 'takenUnfinished' : null;
 }
 
-/** The counts of a consumer group begin again when it is deleted. */
-function isForgotten({ decisions }: Ledger, { group }: Reader, atMs: number): boolean {
-  return decisions.some(
-    (each) => each.kind === 'groupDeletion' && each.group === group && each.untilMs >= atMs,
-  );
+/** The counts of a consumer group begin again when it is deleted or unsubscribed. */
+function isForgotten(
+  { decisions }: Ledger,
+  { group }: Reader,
+  topic: string,
+  atMs: number,
+): boolean {
+  return decisions.some((each) => endsReading(each, group, topic) && each.untilMs >= atMs);
 }
 
 /** A failover takes a copy out of the counts. A lost broker group keeps its own, and the heir counts the message again. */

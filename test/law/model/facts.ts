@@ -271,6 +271,8 @@ export type Decision = Interval &
         readonly remade: { atMs: number };
       }
     | { readonly kind: 'groupDeletion'; readonly group: string; readonly withTopics: boolean }
+    /** It takes nothing by itself: the members come back, and begin like those of a new group. */
+    | { readonly kind: 'unsubscription'; readonly group: string; readonly topic: string }
     | {
         readonly kind: 'reset';
         readonly group: string;
@@ -380,3 +382,10 @@ export const ANSWER_MS_MAX = 10_000;
 
 /** The clocks of healthy nodes differ by less. */
 export const SKEW_MS_MAX = 500;
+
+/** Whether the decision makes the broker forget that the consumer group reads the topic. */
+export function endsReading(decision: Decision, group: string, topic: string): boolean {
+  if (decision.kind === 'unsubscription')
+    return decision.group === group && decision.topic === topic;
+  return decision.kind === 'groupDeletion' && decision.group === group;
+}

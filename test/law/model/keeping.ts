@@ -16,7 +16,7 @@ export function isKept(
   const isEnded = ledger.decisions.some(
     (each) =>
       each.fromMs <= untilMs &&
-      ((each.kind === 'groupDeletion' && !isAskedFor) ||
+      ((['groupDeletion', 'unsubscription'].includes(each.kind) && !isAskedFor) ||
         (each.kind === 'topicDeletion' && each.topic === send.topic)),
   );
   return !isEnded && (ledger.keptFromMs.get(send.topic) ?? Infinity) < fromMs;

@@ -1,6 +1,7 @@
 /** From when the broker knows that a reader reads a topic. */
 
 import type { Copy, Reader, Send } from './facts.ts';
+import { endsReading } from './facts.ts';
 import type { Ledger } from './ledger.ts';
 import { mayBeUndone } from './undone.ts';
 
@@ -30,7 +31,7 @@ export function firstPollOf(ledger: Ledger, reader: Reader, topic: string, atMs:
     (each) =>
       each.fromMs <= atMs &&
       ((each.kind === 'topicDeletion' && each.topic === topic) ||
-        (each.kind === 'groupDeletion' && each.group === reader.group)),
+        endsReading(each, reader.group, topic)),
   );
   const madeMs = Math.max(-1, ...deletions.map(({ untilMs }) => untilMs));
   return ledger.polls.find(

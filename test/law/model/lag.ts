@@ -2,6 +2,7 @@
 
 import { keptCopiesOf, lettersOf, takingsOf } from './copies.ts';
 import type { Copy, LagReport, Reader, Send } from './facts.ts';
+import { endsReading } from './facts.ts';
 import { firstPollOf, heardFromMs, knownFromMs } from './known.ts';
 import type { Ledger } from './ledger.ts';
 import { isBeforeStart } from './starts.ts';
@@ -31,8 +32,7 @@ function judgeEmpty(
   // A group that was deleted without its offsets may be taken for a clustering one until it has pulled again.
   const isForgotten =
     ledger.decisions.some(
-      (each) =>
-        each.kind === 'groupDeletion' && each.group === reader.group && each.fromMs <= untilMs,
+      (each) => endsReading(each, reader.group, topic) && each.fromMs <= untilMs,
     ) &&
     (knownFromMs(ledger, reader, topic, untilMs) >= fromMs ||
       keepsOffsets(ledger, reader, topic, report));

@@ -117,7 +117,7 @@ function takerOf(ledger: Ledger, debt: Debt, owed: Interval, copy: Copy): Fate |
       mayTake(ledger, each, debt, copy) &&
       hasTaken(ledger, each, { ...debt, owed }, copy),
   );
-  return taker?.kind ?? null;
+  return taker?.kind === 'unsubscription' ? null : (taker?.kind ?? null);
 }
 
 /** Those in a queue, or else the last held one. */

@@ -120,5 +120,6 @@ function takerOfLetter(
       mayTakeLetter(each) &&
       hasTaken(ledger, each, { reader, send, owed }, copy),
   );
+  if (taker?.kind === 'unsubscription') return null;
   return taker?.kind === 'leftBehind' ? 'replayed' : (taker?.kind ?? null);
 }

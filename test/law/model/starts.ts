@@ -1,8 +1,10 @@
 /** What a reader may pass when it starts. */
+
 import { keptCopiesOf, movesOf } from './copies.ts';
 import {
   type Copy,
   type CopyEvent,
+  endsReading,
   type Interval,
   type Reader,
   type Send,
@@ -31,9 +33,7 @@ export function isBeforeStart(ledger: Ledger, reader: Reader, send: Send, owed: 
   const hasSetting = reader.start !== undefined;
   if (!(hasSetting || reader.isBroadcasting) || copies.length === 0) return false;
   const deletionsMs = ledger.decisions.flatMap((each) =>
-    each.kind === 'groupDeletion' && each.group === reader.group && each.fromMs <= untilMs
-      ? each.untilMs
-      : [],
+    endsReading(each, reader.group, send.topic) && each.fromMs <= untilMs ? each.untilMs : [],
   );
   const startsMs = [...(hasSetting ? [0] : []), ...deletionsMs].map((atMs) =>
     knownFromMs(ledger, reader, send.topic, atMs),

@@ -1,9 +1,11 @@
 /** What a decision may take from a reader, and whether the logs show that it has. */
+
 import { hasEvent, isInForce, takingsOf } from './copies.ts';
 import {
   ANSWER_MS_MAX,
   type Copy,
   type Decision,
+  endsReading,
   type Interval,
   type Reader,
   type Send,
@@ -78,6 +80,8 @@ function takes(ledger: Ledger, decision: Decision, { reader, send }: Debt, copy:
     case 'groupDeletion':
       // Retries and dead letters go with its topics.
       return wasInQueue && decision.withTopics;
+    case 'unsubscription':
+      return false;
     case 'expiry': {
       const oldMs = queuedFromMs(send) + decision.ageMs - SKEW_MS_MAX;
       const { untilMs } = decision;
@@ -127,10 +131,10 @@ function heardAsReaderMs(
   copy: Copy,
   removedMs: number,
 ): number | null {
-  if (reader.isBroadcasting) return null;
+  // The broker knows only what a broadcasting member has pulled.
+  if (reader.isBroadcasting && ledger.accountOf(reader, send).receivedMs.length > 0) return null;
   const isDeletedSince = (each: Decision) =>
-    each.kind === 'groupDeletion' &&
-    each.group === reader.group &&
+    endsReading(each, reader.group, send.topic) &&
     each.untilMs >= send.firstTryMs &&
     each.fromMs <= removedMs;
   if (ledger.decisions.some(isDeletedSince)) return null;

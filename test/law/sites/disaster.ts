@@ -40,6 +40,7 @@ export const RETIRED_AFTER = 'retirement after a failover';
 export const NOT_WITH_SITES = [
   'topic made anew',
   'group made anew',
+  'unsubscribed',
   'group added',
   'retirement',
   // The record of a setting may be lost, and the nodes' own then apply.

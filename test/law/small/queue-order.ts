@@ -14,7 +14,10 @@ interface First {
 
 export function judgeQueueOrder(ledger: Ledger): void {
   // Order is not promised across a disaster, and a group that begins anew may first pass what is there.
-  if (ledger.siteLosses.length > 0 || ledger.decisions.some(({ kind }) => kind === 'groupDeletion'))
+  if (
+    ledger.siteLosses.length > 0 ||
+    ledger.decisions.some(({ kind }) => kind === 'groupDeletion' || kind === 'unsubscription')
+  )
     return;
   for (const reader of ledger.readers) {
     if (reader.order !== 'offsets' || reader.start !== undefined) continue;

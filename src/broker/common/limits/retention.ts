@@ -22,6 +22,10 @@ export const RETENTION = {
   thinnedRowsMax: 1_024,
   /** After a search for a remainder has found it too large, the next one waits this many times as long as that took. */
   searchPauseFactor: 9,
+  /** A broadcasting member that still pulls this long after it got a message has finished that, and saved its offset. */
+  broadcastSettleMs: 5 * 60_000,
+  /** Offsets of broadcasting members in one entry. */
+  broadcastOffsetsPerEntryMax: 512,
   /** Held messages whose sizes are summed to find that share; the rest is estimated from them. */
   weighedHoldsMax: 4_096,
   /** Unconsumed messages are reported this long before they expire: an operator who looks once a day sees them. */

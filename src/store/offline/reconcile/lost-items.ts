@@ -88,6 +88,7 @@ const ROUTINE: ReadonlySet<Command['kind']> = new Set([
   'broadcastRewind',
   'staleFilePut',
   'filtersPut',
+  'broadcastOffsetsPut',
   'epochEnter',
   'topicLeave',
   'liteBegin',

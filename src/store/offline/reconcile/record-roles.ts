@@ -170,5 +170,5 @@ type WithoutHold = Listed<`
   topicLeave topicMaxRetentionPut topicMoveEnd topicMovePut topicPurge topicPut topicRetentionPut
   topicTypesPut userDelete userPut userSecretPut userSecretReseal userSecretRotate
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut
-  messagesCarry queueThin filtersPut
+  messagesCarry queueThin filtersPut broadcastOffsetsPut broadcastersForget
 `>;

@@ -138,5 +138,5 @@ type OutsideCatalogue = Listed<`
   queueSeal readerPut redeliver resendAdvance retirementPut sentBack spanRelease spanReset standbyMarksPut
   subscriptionPut strandedPut termRunsPut topicLeave topicMoveEnd topicMovePut topicPurge
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut staleFilePut
-  messagesCarry queueThin filtersPut
+  messagesCarry queueThin filtersPut broadcastOffsetsPut broadcastersForget
 `>;

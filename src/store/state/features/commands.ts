@@ -25,6 +25,7 @@ import {
 import { overridesPut } from './catalogue/overrides.ts';
 import { checkpoint, checkpointClaim } from './checkpoints/commands.ts';
 import { CommandSet } from './command-set.ts';
+import { broadcastersForget, broadcastOffsetsPut } from './consumers/broadcast-offsets.ts';
 import { acknowledge, changeInvisible, deliver, offsetSave } from './consumers/commands.ts';
 import { filtersPut } from './consumers/member-filters.ts';
 import { popModePut } from './consumers/pop-modes.ts';
@@ -115,6 +116,8 @@ const DECLARATIONS = [
   broadcastRewind,
   staleFilePut,
   filtersPut,
+  broadcastOffsetsPut,
+  broadcastersForget,
   epochEnter,
   groupPolicyPut,
   groupDelete,

@@ -15,6 +15,7 @@ import {
   topicAccounts,
 } from '../tables/account/forms.ts';
 import { queueFloors } from '../tables/consumers/queue-floors.ts';
+import { broadcastOffsets, readers } from '../tables/consumers/reader-tables.ts';
 import { subscribedTopics } from '../tables/consumers/subscriber-table.ts';
 import { waitingMessages } from '../tables/consumers/waiting-messages.ts';
 import type { TableForm } from '../tables/define-table.ts';
@@ -48,7 +49,6 @@ import { pullRewinds } from './consumers/pull-rewinds.ts';
 import { pulledQueues } from './consumers/pulled-queues.ts';
 import { queueLocks } from './consumers/queue-locks.ts';
 import { queueResets } from './consumers/queue-resets.ts';
-import { readers } from './consumers/readers.ts';
 import { restorePoints } from './consumers/restore-points.ts';
 import { staleFiles } from './consumers/stale-files.ts';
 import { letterRuns } from './dead-letters/letter-runs.ts';
@@ -375,6 +375,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   staleFiles,
   carriedMessages,
   memberFilters,
+  broadcastOffsets,
 ];
 
 export const TABLES = new TableSet(TABLE_FORMS);

@@ -14,10 +14,10 @@ import { pulledQueues } from '../../../../store/state/features/consumers/pulled-
 import {
   digitsOf,
   queueBitsOf,
-  readers,
   TRAIT,
 } from '../../../../store/state/features/consumers/readers.ts';
 import { staleFiles } from '../../../../store/state/features/consumers/stale-files.ts';
+import { readers } from '../../../../store/state/tables/consumers/reader-tables.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { NAME_LIMITS } from '../../../common/limits/metadata.ts';
 import { READERS as LIMITS } from '../../../common/limits/pull.ts';
@@ -132,12 +132,6 @@ export function isOlderThanTopic(state: DerivedState, group: string, topic: stri
   const row = state.rows(readers).get({ group, topic, clientId: '' });
   if (row === null) return false;
   return row.topicNumber !== state.topicNumber(topic) || (row.traits & TRAIT.formerTopic) !== 0;
-}
-
-/** The broadcasting members, running or not. */
-export function broadcastersOf(state: DerivedState, group: string, topic: string) {
-  const rows = [...state.rows(readers).rows({ group, topic })];
-  return rows.flatMap(({ clientId }) => (clientId === '' ? [] : [{ group, topic, clientId }]));
 }
 
 /** What other broker groups need to know of the consumer group's readers. */

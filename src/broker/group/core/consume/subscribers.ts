@@ -4,11 +4,11 @@
  */
 
 import { LruCache } from '../../../../base/lru-cache.ts';
-import type { QueueOffset } from '../../../../base/units.ts';
+import { QueueOffset } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
-import { BrokerError } from '../../../common/broker-api.ts';
+import { BrokerError, type PullRequest } from '../../../common/broker-api.ts';
 import { PULL_LIMITS as LIMITS, READERS } from '../../../common/limits/pull.ts';
 import { checkGroupName, retryTopicOf, TOOLS_GROUP } from '../../../common/names.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
@@ -27,7 +27,7 @@ export interface SubscribersOptions {
   readonly locks: MessageLocks;
 }
 
-interface BroadcastPull extends GroupQueue {
+export interface BroadcastPull extends GroupQueue {
   readonly clientId: string;
   readonly queueOffset: QueueOffset;
   readonly topicNumber: number;
@@ -103,9 +103,26 @@ export class Subscribers {
   }
 
   async broadcast(clientId: string, queue: GroupQueue, queueOffset: QueueOffset): Promise<void> {
+    const { group, topic } = queue;
+    this.#notePull(clientId, queue, queueOffset);
+    if (!this.isClusteringNow(group, topic)) await this.#put(group, topic, true);
+  }
+
+  /** Notes that a broadcasting member has pulled all of a span that has ended. */
+  passedSpan(request: PullRequest): void {
+    const { broadcaster, epoch, queueId, topic } = request;
+    const span = this.#options.state
+      .layout(topic)
+      ?.queues[queueId]?.own.find((each) => each.epoch === epoch);
+    if (broadcaster === undefined || span === undefined) return;
+    const known = this.#broadcastPulls.get(pullKeyOf(broadcaster, request))?.queueOffset ?? 0;
+    if (known < span.localEnd) this.#notePull(broadcaster, request, QueueOffset(span.localEnd));
+  }
+
+  #notePull(clientId: string, queue: GroupQueue, queueOffset: QueueOffset): void {
     const { group, topic, queueId } = queue;
     const atMs = this.#options.clock.monotonicMs();
-    const key = `${queueId} ${group} ${topic} ${clientId}`;
+    const key = pullKeyOf(clientId, queue);
     this.#broadcastPulls.delete(key);
     const place = { topic, topicNumber: this.#options.state.topicNumber(topic), queueId };
     this.#broadcastPulls.set(key, { clientId, group, ...place, queueOffset, atMs });
@@ -114,7 +131,6 @@ export class Subscribers {
       if (isRunning && this.#broadcastPulls.size <= LIMITS.broadcastQueuesMax) break;
       this.#broadcastPulls.delete(oldest);
     }
-    if (!this.isClusteringNow(group, topic)) await this.#put(group, topic, true);
   }
 
   /** Whether this leader has recently seen a clustering member. */
@@ -123,10 +139,13 @@ export class Subscribers {
     return this.#options.clock.monotonicMs() - atMs < LIMITS.silenceMsMax;
   }
 
-  /** The last pull of each running broadcasting member and queue of the topic. */
+  /** The last pull of each running broadcasting member and queue. */
+  broadcastPulls(): readonly BroadcastPull[] {
+    return this.#pullsSince(this.#options.clock.monotonicMs() - LIMITS.silenceMsMax);
+  }
+
   broadcastPullsOf(topic: string): readonly BroadcastPull[] {
-    const fromMs = this.#options.clock.monotonicMs() - LIMITS.silenceMsMax;
-    return this.#pullsSince(fromMs).filter((pull) => pull.topic === topic);
+    return this.broadcastPulls().filter((pull) => pull.topic === topic);
   }
 
   /** An offset in a deleted topic says nothing about the next one of that name. */
@@ -168,7 +187,7 @@ export class Subscribers {
     if (commands !== null) return commands;
     throw new BrokerError(
       'forbidden',
-      `Consumer group "${facts.group}" has had ${READERS.perGroupMax} broadcasting members, counted in each topic, and accepts no more. Give members client ids that survive a restart. Then use another consumer group, or let all members start over: mq-raft group delete ${facts.group}`,
+      `Consumer group "${facts.group}" has had ${READERS.perGroupMax} broadcasting members, counted in each topic, and accepts no more. Give members client ids that survive a restart. Then forget those that have stopped: mq-raft group unsubscribe ${facts.group} --topic ${facts.topic} --stopped-members`,
     );
   }
 
@@ -186,4 +205,8 @@ export class Subscribers {
       this.#onNew(group, topic);
     });
   }
+}
+
+function pullKeyOf(clientId: string, { group, queueId, topic }: GroupQueue): string {
+  return `${queueId} ${group} ${topic} ${clientId}`;
 }

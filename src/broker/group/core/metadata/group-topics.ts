@@ -1,7 +1,7 @@
 /** The topics that a consumer group consumes. They determine its lag and what retention by size keeps for it. */
 
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
-import { readers } from '../../../../store/state/features/consumers/readers.ts';
+import { readers } from '../../../../store/state/tables/consumers/reader-tables.ts';
 import { subscribedTopics } from '../../../../store/state/tables/consumers/subscriber-table.ts';
 import { READERS } from '../../../common/limits/pull.ts';
 import { deadLetterTopicOf, groupOfRetryTopic, retryTopicOf } from '../../../common/names.ts';

@@ -13,9 +13,9 @@ import type { FormerQueuesRequest } from '../../../../protocol/requests/pull.ts'
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { formerEnds, slotOf } from '../../../../store/state/features/consumers/former-ends.ts';
 import { formerQueues } from '../../../../store/state/features/consumers/former-queues.ts';
-import { readers } from '../../../../store/state/features/consumers/readers.ts';
 import { brokerGroups as everyGroup } from '../../../../store/state/features/placement/broker-groups.ts';
 import { lostGroups } from '../../../../store/state/features/placement/lost-groups.ts';
+import { readers } from '../../../../store/state/tables/consumers/reader-tables.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../../common/limits/cluster.ts';
 import {

@@ -183,6 +183,8 @@ export class Pulling {
     );
     const back =
       pulled.detour === 'nextSpan' ? await rewindPassingBroadcaster(this.#context, request) : null;
+    if (back === null && pulled.detour === 'nextSpan')
+      this.#context.subscribers.passedSpan(request);
     if (back === null) return keepingUnfinished(this.#context, request, pulled);
     const { detour: _, nextBrokerGroup: __, ...rest } = pulled;
     const sentBack = { ...rest, outcome: back.outcome, nextOffset: back.to };

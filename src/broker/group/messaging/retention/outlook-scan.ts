@@ -65,6 +65,7 @@ export function* scanOutlook(sources: OutlookSources): Generator<void, WholeOutl
           heldBytes,
           isOverdue,
           ...looming,
+          ...(state.tables.subscribers.isBroadcasting(group, name) && { isBroadcast: true }),
         });
       }
       if (group === '' || !mayExpire) continue;
@@ -183,6 +184,7 @@ function unfinishedCount(
 ): number {
   const countMax = state.messageCount(topic, queueId, first, end);
   if (reader !== null) {
+    if (state.tables.subscribers.isBroadcasting(reader, topic)) return countMax;
     const { inFlight, nextOffset, waitingCount } = state.progress(reader, topic, queueId);
     const inFlightCount = inFlight.filter(({ queueOffset }) => queueOffset < end).length;
     return Math.min(

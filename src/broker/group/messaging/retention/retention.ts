@@ -21,6 +21,7 @@ import { type EncodedRecord, Proposer } from '../../core/leader/proposer.ts';
 import { needsSteps } from '../../core/leader/stepwise-removal.ts';
 import { firstUnarchivedOf } from '../archive/archived-end.ts';
 import type { HoldCarrier } from '../holds/hold-carrier.ts';
+import { BroadcastProgress } from './broadcast-progress.ts';
 import { Pace } from './pace.ts';
 import { findRemainder } from './remainder.ts';
 import { carryRemainder } from './remainder-carrier.ts';
@@ -58,6 +59,7 @@ export class Retention implements LeaderTask {
   readonly #context: GroupContext;
   readonly #options: RetentionOptions;
   readonly #checks: PeriodicTask;
+  readonly #broadcasts: BroadcastProgress;
   /** null while this node does not lead. */
   #pace: Pace | null = null;
   /** Changes that the running pass has not seen, each once; null: no pass runs. */
@@ -71,6 +73,7 @@ export class Retention implements LeaderTask {
   constructor(context: GroupContext, options: RetentionOptions) {
     this.#context = context;
     this.#options = options;
+    this.#broadcasts = new BroadcastProgress(context);
     this.#checks = new PeriodicTask(context.clock, () => {
       if (this.#pace !== null) this.#check(this.#pace);
       return options.periodMs;
@@ -133,6 +136,7 @@ export class Retention implements LeaderTask {
     const limitsNow = () => retentionLimitsOf((key) => settings.get(key));
     const limits = limitsNow();
     const term = proposer.requireTerm();
+    await this.#broadcasts.record(term, pace.step);
     let pullsSeenMs = Number.NEGATIVE_INFINITY;
     const unpulledOffsets = () => {
       const sinceMs = pullsSeenMs;

@@ -2,11 +2,9 @@
 
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import type { Discard } from '../../../../protocol/requests/discards.ts';
-import type {
-  GroupUnsubscribeRequest,
-  UnsubscribedPart,
-} from '../../../../protocol/requests/unsubscribe.ts';
+import type { GroupUnsubscribeRequest } from '../../../../protocol/requests/unsubscribe.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
+import { broadcastersOf } from '../../../../store/state/features/keeping/broadcasters.ts';
 import { liteReaders } from '../../../../store/state/features/lite/lite-readers.ts';
 import {
   checkGroupName,
@@ -31,12 +29,12 @@ export function unsubscribeHandlers(
 ): Handlers<'groupUnsubscribe'> {
   return {
     groupUnsubscribe: read(async (request) => {
-      const parts = await context.locks.withLock(request.group, () =>
+      const outcome = await context.locks.withLock(request.group, () =>
         unsubscribe(context, pollers, request),
       );
       return {
         kind: 'groupUnsubscribed',
-        parts,
+        ...outcome,
         ...(request.isDryRun && { ids: idsOf(context, request) }),
       };
     }),
@@ -60,26 +58,40 @@ async function unsubscribe(
   unfenced: GroupContext,
   pollers: Pollers,
   request: GroupUnsubscribeRequest,
-): Promise<readonly UnsubscribedPart[]> {
-  const { actor, confirmed, group, isDryRun, topic } = request;
+) {
+  const { actor, confirmed, group, isDryRun, only, topic } = request;
   checkGroupName(group);
   checkTopicName(topic);
   const context = fenced(unfenced, request);
   const term = context.proposer.requireTerm();
+  const { state, subscribers } = context;
+  const running = [
+    ...(await runningMembers(context, pollers, group)).filter(({ topics }) =>
+      topics.includes(topic),
+    ),
+    ...subscribers.broadcastPullsOf(topic).filter((pull) => pull.group === group),
+  ].map(({ clientId }) => clientId);
   // Such a member would subscribe again, and might get every stored message once more.
-  const member = (await runningMembers(context, pollers, group)).find(({ topics }) =>
-    topics.includes(topic),
-  );
-  if (member !== undefined)
-    throw brokerError('topicStillNamed', { clientId: member.clientId, group, topic });
-  const { state } = context;
+  const named = running.find((each) => only?.clientIds.includes(each) ?? true);
+  if (named !== undefined) throw brokerError('topicStillNamed', { clientId: named, group, topic });
+  const members = broadcastersOf(state.tables, group, topic).map(({ clientId }) => ({
+    clientId,
+    isRunning: running.includes(clientId),
+  }));
+  if (only !== undefined) {
+    const wanted = new Set(isDryRun ? [] : only.clientIds);
+    const known = members.flatMap(({ clientId }) => (wanted.has(clientId) ? clientId : []));
+    const command = { kind: 'broadcastersForget', group, topic, clientIds: known } as const;
+    if (known.length > 0) await context.proposer.proposeCommand(term, command);
+    return { parts: [], members };
+  }
   const topics = [topic, liteHomeOf(topic)];
-  if (!isSubscribed(state, group, topic)) return [];
+  if (!isSubscribed(state, group, topic)) return { parts: [] };
   const consumed = topicsConsumedBy(state, group).filter((each) => topics.includes(each));
   const count = (planned: readonly Discard[]) =>
     consumed.map((each) => discardOfLeaving(context, { group, topic: each }, planned));
   const part = { discards: count([]) };
-  if (isDryRun) return [part];
+  if (isDryRun) return { parts: [part], members };
   const planned = confirmed
     .flatMap(({ discards }) => discards)
     .filter((each) => each.brokerGroup === context.groupId);
@@ -92,7 +104,7 @@ async function unsubscribe(
     isUnsubscribed: true,
     ...timeAndActor(context, actor),
   });
-  return [part];
+  return { parts: [part], members };
 }
 
 function isSubscribed(state: DerivedState, group: string, parent: string): boolean {

@@ -4,7 +4,8 @@
  * consumer group. The broker group that it pulled from records the confirmation as a trait of the reader.
  */
 import type { SkipsAcceptRequest } from '../../../../protocol/requests/moves.ts';
-import { readers, TRAIT } from '../../../../store/state/features/consumers/readers.ts';
+import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
+import { readers } from '../../../../store/state/tables/consumers/reader-tables.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { checkGroupName } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';

@@ -1,8 +1,10 @@
 /** The readers that keep their offsets themselves, as far as a conversion or a retirement has to wait for them. */
 import type { Holding, Holdings } from '../../../../protocol/requests/moves.ts';
-import { readers, TRAIT } from '../../../../store/state/features/consumers/readers.ts';
+import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
+import { broadcastersOf } from '../../../../store/state/features/keeping/broadcasters.ts';
+import { readers } from '../../../../store/state/tables/consumers/reader-tables.ts';
 import { PULL_LIMITS } from '../../../common/limits/pull.ts';
-import { broadcastersOf, hasTrait, owedFromMs } from '../../core/consume/reader-starts.ts';
+import { hasTrait, owedFromMs } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { firstStoredFrom } from '../../core/messages/queues.ts';
 import { MOVES } from './limits.ts';
@@ -101,7 +103,7 @@ function broadcastersIn(
   group: string,
   topic: string,
 ): Reader['broadcasters'] {
-  const members = broadcastersOf(state, group, topic);
+  const members = broadcastersOf(state.tables, group, topic);
   if (members.length === 0) return [];
   const queueIds = Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, id) => id);
   const pulls = subscribers.broadcastPullsOf(topic);

@@ -8,8 +8,9 @@ import type {
   ToldSubscription,
 } from '../../../../protocol/requests/span-order.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
-import { queueBitsOf, readers, TRAIT } from '../../../../store/state/features/consumers/readers.ts';
+import { queueBitsOf, TRAIT } from '../../../../store/state/features/consumers/readers.ts';
 import { liteReaders } from '../../../../store/state/features/lite/lite-readers.ts';
+import { readers } from '../../../../store/state/tables/consumers/reader-tables.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { ORDER_GATE as LIMITS, SUBSCRIPTION_SYNC } from '../../../common/limits/cluster.ts';
 import { METADATA_LIMITS, NAME_LIMITS } from '../../../common/limits/metadata.ts';

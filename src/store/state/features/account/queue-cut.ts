@@ -43,6 +43,10 @@ export class QueueCut {
     return this.#queues.count(this.#topicNumber, this.queueId, first, this.end) - stayingCount;
   }
 
+  get staying(): readonly QueueOffset[] {
+    return this.#staying.map(({ queueOffset }) => queueOffset);
+  }
+
   takes(at: number): boolean {
     return this.countFrom(at) > this.countFrom(QueueOffset(at + 1));
   }

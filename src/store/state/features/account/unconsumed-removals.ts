@@ -109,7 +109,7 @@ export function removeCut(
   const groups = isCounted ? [] : groupAccounts.groupsOf(topicNumber);
   for (const group of groups) {
     const key = { topicNumber, group, queueId };
-    const { nextOffset } = consumerOffsets.position(key, min);
+    const { nextOffset, waitingCount } = consumerOffsets.position(key, min);
     const range = consumerOffsets.unfinished(key, min, end);
     const unreadCount = cut.countFrom(nextOffset);
     const isReader = needs?.isReader(group, topic) === true;
@@ -120,10 +120,11 @@ export function removeCut(
       account.filteredOut += unreadCount;
       continue;
     }
-    const dropped = consumerOffsets.dropTaken(key, cut);
-    const count = unreadCount + dropped.deliveryCount + dropped.waitingCount;
+    const droppedCount = consumerOffsets.dropBefore(key, end, cut.staying);
+    const count =
+      unreadCount + droppedCount + waitingCount - consumerOffsets.position(key, min).waitingCount;
     countMoved(tables, key, account, { passed: { ...range, count }, rewoundCount: 0 }, occasion);
-    deliveryCount += dropped.deliveryCount;
+    deliveryCount += droppedCount;
   }
   if (!isCounted && groups.length === 0 && needs === null) {
     for (const group of unread(tables, topic)) {

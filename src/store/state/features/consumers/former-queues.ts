@@ -4,13 +4,14 @@
  */
 
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
+import { readers } from '../../tables/consumers/reader-tables.ts';
 import { subscribedTopics } from '../../tables/consumers/subscriber-table.ts';
 import { defineTable, textColumn, u32Column } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
 import { brokerGroups } from '../placement/broker-groups.ts';
 import { pulledQueues } from './pulled-queues.ts';
-import { readers, TRAIT } from './readers.ts';
+import { TRAIT } from './readers.ts';
 
 /** LOG. Rows kept per group: most deleted topics never come back. The rows of the oldest topics are removed first. */
 const PER_GROUP_MAX = 4_096;

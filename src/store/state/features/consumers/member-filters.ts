@@ -9,10 +9,10 @@ import { isFiltered, type MessageFilter } from '../../../../protocol/requests/co
 import { field, flag, list, text } from '../../../../protocol/wire/record-fields.ts';
 import { numberedTable } from '../../kv/key-codec.ts';
 import { commandFormat } from '../../tables/command-format.ts';
+import { readers } from '../../tables/consumers/reader-tables.ts';
 import { defineTable, flagColumn, textColumn, u32Column } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
-import { readers } from './readers.ts';
 
 export const memberFilters = defineTable({
   prefix: numberedTable(41),

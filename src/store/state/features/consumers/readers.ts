@@ -7,7 +7,7 @@
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, list, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
-import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
+import { readers } from '../../tables/consumers/reader-tables.ts';
 import { defineCommand } from '../define-command.ts';
 import { staleFiles } from './stale-files.ts';
 
@@ -36,28 +36,6 @@ export const TRAIT = {
   /** Some broker group has a row for this broadcasting member in stale-files.ts. */
   staleFile: 1024,
 } as const;
-
-export const readers = defineTable({
-  prefix: '-',
-  name: 'readers',
-  since: LEVEL_OF.readers,
-  topicAt: null,
-  isCached: true,
-  /** `clientId` is empty for a clustering group. */
-  keyColumns: { group: textColumn, topic: textColumn, clientId: textColumn },
-  valueColumns: {
-    sinceMs: u64Column,
-    traits: u32Column,
-    /**
-     * The two sets of queues count only while the topic has this number. A clustering group has neither, and from feature
-     * level 5 keeps the number of the topic in which it began.
-     */
-    topicNumber: u32Column,
-    /** The queues in which a broadcasting member has an offset: those of this broker group, and fixed ones. */
-    ownQueues: textColumn,
-    fixedQueues: textColumn,
-  },
-});
 
 /** A set of queue ids is stored as the hexadecimal digits of a number with one bit for each. */
 export function queueBitsOf(digits: string): bigint {

@@ -6,6 +6,7 @@
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
+import { readers } from '../../tables/consumers/reader-tables.ts';
 import {
   defineTable,
   flagColumn,
@@ -17,7 +18,6 @@ import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
 import { OPEN, ownSpans } from '../placement/own-spans.ts';
 import { rewindPulls } from './pull-rewinds.ts';
-import { readers } from './readers.ts';
 
 /** The actions of the audit lines that are appended offline. Stored in the log, so they must never change. */
 export const OFFLINE_ACTION = { restore: 'restore', recover: 'recover' } as const;

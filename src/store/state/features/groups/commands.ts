@@ -4,6 +4,7 @@ import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import type { AccountKey } from '../../tables/account/group-accounts.ts';
 import { commandFormat } from '../../tables/command-format.ts';
+import { broadcastOffsets, readers } from '../../tables/consumers/reader-tables.ts';
 import { groupPolicyPutFormat, groupPutFormat } from '../../tables/groups/group-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { accountTimeField, actorField } from '../account/reason.ts';
@@ -16,7 +17,6 @@ import { pullRewinds } from '../consumers/pull-rewinds.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';
 import { queueLocks } from '../consumers/queue-locks.ts';
 import { queueResets } from '../consumers/queue-resets.ts';
-import { readers } from '../consumers/readers.ts';
 import { restorePoints } from '../consumers/restore-points.ts';
 import { staleFiles } from '../consumers/stale-files.ts';
 import { endLetterRun } from '../dead-letters/letter-runs.ts';
@@ -122,6 +122,7 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
     for (const { topicNumber } of [...tables.of(readers).rows({ group })]) {
       tables.of(restorePoints).clear({ topicNumber, group });
       tables.of(memberFilters).clear({ topicNumber, group });
+      tables.of(broadcastOffsets).clear({ topicNumber, group });
     }
     tables.of(staleFiles).clear({ group });
     tables.of(readers).clear({ group });

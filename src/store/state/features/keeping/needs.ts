@@ -2,8 +2,8 @@
  * The rules for which messages a consumer group still needs, and which topics keep them. The leader plans retention by these rules, and `apply`
  * checks each removal by them again: a reset or a new consumer group may lie between the plan and its command.
  *
- * A message is needed until every consumer group of its topic has finished it. Groups that broadcast do not count, since
- * only their members know the offsets. Without any group, it is needed until one comes or, as a dead letter, until it is
+ * A message is needed until every consumer group of its topic has finished it. From feature level 7 on, so must
+ * every member of a group that broadcasts. Without any group, it is needed until one comes or, as a dead letter, until it is
  * replayed. The deletion of a group gives up what was stored until then.
  *
  * A topic for which an operator has chosen it keeps all that. From feature level 7 on, so does every other topic, unless
@@ -24,6 +24,7 @@ import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
 import { firstUnreplayed } from '../dead-letters/first-unreplayed.ts';
 import { replays } from '../dead-letters/replay-table.ts';
+import { type Broadcaster, broadcastersOf, firstOwedTo } from './broadcasters.ts';
 import { deadOriginals, keepingTopics, letsExpire } from './tables.ts';
 
 /** A consumer group; null stands for the first reader of a topic that has none. */
@@ -43,6 +44,8 @@ export class Needs {
   #writers: Map<string, string[]> | null = null;
   /** By the number of a dead-letter topic. */
   readonly #firstUnread = new Map<number, number>();
+  /** By consumer group and topic. */
+  readonly #members = new Map<string, readonly Broadcaster[]>();
 
   /** @param cause why messages are to be removed */
   constructor(tables: Tables, cause: LossCause = 'age') {
@@ -85,10 +88,11 @@ export class Needs {
     const existing = [...names].filter((group) => groups.get(group) !== null);
     // Nobody else will read the retries of a deleted group.
     if (existing.length === 0) return retrying === null ? [null] : [];
-    return existing.filter((group) => this.isReader(group, topic));
+    const countsAll = this.#tables.admin.featureLevel >= LEVEL_OF.keepOwed;
+    return existing.filter((group) => countsAll || this.isReader(group, topic));
   }
 
-  /** Whether a group of the topic counts as a reader. */
+  /** Whether a group of the topic is a reader with an offset of its own. */
   isReader(group: string, { config: { topic } }: Topic): boolean {
     const tables = this.#tables;
     return tables.groups.get(group) !== null && !tables.subscribers.isBroadcasting(group, topic);
@@ -98,12 +102,14 @@ export class Needs {
   firstOf(group: Reader, topicNumber: number, queueId: number): QueueOffset {
     const { consumerOffsets, queues, topics } = this.#tables;
     const { min } = queues.range(topicNumber, queueId);
+    const name = topics.byNumber(topicNumber)?.config.topic ?? '';
+    if (group !== null && this.#tables.subscribers.isBroadcasting(group, name))
+      return firstOwedTo(this.#tables, this.#membersOf(group, name), { topicNumber, queueId });
     if (group !== null) {
       const { consumerOffset } = consumerOffsets.progress({ group, topicNumber, queueId }, min);
       return queues.messageFrom(topicNumber, queueId, consumerOffset);
     }
     const from = firstUnreplayed(this.#tables, topicNumber, queueId);
-    const name = topics.byNumber(topicNumber)?.config.topic ?? '';
     const { abandonedBefore = 0 } = this.#rowOf(topicOfLiteHome(name) ?? name) ?? {};
     if (abandonedBefore === 0) return from;
     return QueueOffset(Math.max(from, queues.firstFrom(topicNumber, queueId, abandonedBefore)));
@@ -161,16 +167,29 @@ export class Needs {
   }
 
   /**
-   * Whether the floors prove that all groups have finished, so that none need be asked. Floors say nothing about future readers.
+   * Whether the floors prove that all groups have finished, so that none need be asked. Floors say nothing about future
+   * readers, or broadcasting ones.
    */
-  #isFinishedByAll({ number }: Topic, queueId: number, beforeOffset: number): boolean {
-    const { floors, groupAccounts, groups, queues } = this.#tables;
+  #isFinishedByAll({ config, number }: Topic, queueId: number, beforeOffset: number): boolean {
+    const { floors, groupAccounts, groups, queues, subscribers } = this.#tables;
     const floor = queues.messageFrom(number, queueId, floors.finishedBefore(number, queueId));
     if (floor <= queues.range(number, queueId).min) return false;
     if ((queues.unit(number, queueId, floor)?.physicalOffset ?? NOTHING) < beforeOffset)
       return false;
+    if (
+      this.#tables.admin.featureLevel >= LEVEL_OF.keepOwed &&
+      subscribers.hasBroadcasting(config.topic)
+    )
+      return false;
     for (const group of groupAccounts.namesOf(number)) if (groups.get(group) !== null) return true;
     return false;
+  }
+
+  #membersOf(group: string, topic: string): readonly Broadcaster[] {
+    const key = `${group} ${topic}`;
+    const members = this.#members.get(key) ?? broadcastersOf(this.#tables, group, topic);
+    this.#members.set(key, members);
+    return members;
   }
 
   #hasOriginals(topicNumber: number): boolean {

@@ -7,7 +7,11 @@ import { advance, type QueueOffset } from '../../../../base/units.ts';
 import type { QueueName } from '../../tables/messages/message-order.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
-import { type RecordedFilter, recordedFilters } from '../consumers/member-filters.ts';
+import {
+  EVERY_MESSAGE,
+  type RecordedFilter,
+  recordedFilters,
+} from '../consumers/member-filters.ts';
 import { replays } from '../dead-letters/replay-table.ts';
 import type { Needs } from '../keeping/needs.ts';
 import { deadOriginals } from '../keeping/tables.ts';
@@ -39,6 +43,12 @@ export function debtsOf(
   for (const group of needs.readersOf(topic)) {
     if (group === null) {
       others.push(unreplayed(tables, queue, needs.firstOf(null, topic.number, queueId), end));
+      continue;
+    }
+    if (!needs.isReader(group, topic)) {
+      // The log has no filters of broadcasting members.
+      const from = needs.firstOf(group, topic.number, queueId);
+      if (from < end) unread.push({ group, from, filters: [EVERY_MESSAGE] });
       continue;
     }
     const key = { ...queue, group };

@@ -6,12 +6,12 @@ import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { listOf, optional } from '../../../../protocol/requests/call-fields.ts';
 import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
+import { broadcastOffsets, readers } from '../../tables/consumers/reader-tables.ts';
 import { actorField } from '../account/reason.ts';
 import { closeGroupAccount, occasionOf } from '../account/unconsumed-removals.ts';
 import { keepFormerQueues } from '../consumers/former-queues.ts';
 import { memberFilters } from '../consumers/member-filters.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';
-import { readers } from '../consumers/readers.ts';
 import { restorePoints } from '../consumers/restore-points.ts';
 import { staleFiles } from '../consumers/stale-files.ts';
 import { defineCommand } from '../define-command.ts';
@@ -80,6 +80,7 @@ export const groupLeave = defineCommand(groupLeaveFormat, {
       tables.of(spanReleases).clear(key);
       if (hasOffset && !isKept) forgetOffsets(tables, key);
       tables.of(memberFilters).clear(key);
+      tables.of(broadcastOffsets).clear(key);
     }
     return { kind: 'groupLeave' };
   },

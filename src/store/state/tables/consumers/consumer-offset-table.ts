@@ -392,46 +392,22 @@ export class ConsumerOffsetTable {
   }
 
   /** Like `advanceMin`, for one group. */
-  dropBefore(key: ProgressKey, min: QueueOffset): number {
+  dropBefore(key: ProgressKey, min: QueueOffset, staying: readonly QueueOffset[] = []): number {
     if (!this.#open.has(suffixOf(key))) return 0;
-    const state = this.#stateOf(key);
-    const gone = state.inFlight.between(QueueOffset(0), min);
+    const [state, spared] = [this.#stateOf(key), new Set(staying)];
+    const gone = state.inFlight
+      .between(QueueOffset(0), min)
+      .filter(({ queueOffset }) => !spared.has(queueOffset));
     for (const delivery of gone) this.#inFlight.end(state, [delivery.queueOffset]);
     for (const waiting of state.order.all(this.#context.featureLevel())) {
       if (waiting.firstOffset >= min) continue;
       this.#setWaiting(
         key,
         state,
-        waitingIn(this.#messages, key, waiting, [min, state.nextOffset]),
+        waitingIn(this.#messages, key, waiting, [min, state.nextOffset], spared),
       );
     }
     return gone.length;
-  }
-
-  /** Like `dropBefore`, for a cut that spares some messages. Call it while the queue has them all. */
-  dropTaken(key: ProgressKey, cut: { readonly end: QueueOffset; takes(at: number): boolean }) {
-    const counts = { deliveryCount: 0, waitingCount: 0 };
-    if (!this.#open.has(suffixOf(key))) return counts;
-    const state = this.#stateOf(key);
-    for (const { queueOffset } of state.inFlight.between(QueueOffset(0), cut.end)) {
-      if (!cut.takes(queueOffset)) continue;
-      this.#inFlight.end(state, [queueOffset]);
-      counts.deliveryCount++;
-    }
-    for (const { firstOffset, messageCount, orderKey } of state.order.all(
-      this.#context.featureLevel(),
-    )) {
-      if (firstOffset >= cut.end) continue;
-      const all = [...this.#messages.offsets(key, orderKey, firstOffset, state.nextOffset)];
-      const left = all.filter((at) => !cut.takes(at));
-      counts.waitingCount += messageCount - left.length;
-      this.#setWaiting(key, state, {
-        orderKey,
-        firstOffset: left[0] ?? cut.end,
-        messageCount: left.length,
-      });
-    }
-    return counts;
   }
 
   /** Forgets the group's progress in the topic. */

@@ -131,15 +131,18 @@ export function published(state: State, queueMin: QueueOffset): QueueProgress {
   return state.published;
 }
 
-/** The waiting messages between two offsets. It reads each one, so use it only on rare paths. */
+/** The waiting messages between two offsets, and the spared ones before them. It reads each one, so use it only on rare paths. */
 export function waitingIn(
   messages: MessageOrder,
   key: ProgressKey,
   { orderKey, firstOffset }: WaitingMessages,
   [from, to]: readonly [QueueOffset, QueueOffset],
+  spared?: ReadonlySet<QueueOffset>,
 ): WaitingMessages {
-  const start = firstOffset < from ? from : firstOffset;
-  const left = [...messages.offsets(key, orderKey, start, to)];
+  const start = firstOffset < from && !spared?.size ? from : firstOffset;
+  const left = [...messages.offsets(key, orderKey, start, to)].filter(
+    (at) => at >= from || spared?.has(at),
+  );
   return { orderKey, firstOffset: left[0] ?? start, messageCount: left.length };
 }
 

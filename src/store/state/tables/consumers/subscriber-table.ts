@@ -41,6 +41,12 @@ export class SubscriberTable {
     return this.#index.get(topic)?.get(group) === true;
   }
 
+  hasBroadcasting(topic: string): boolean {
+    for (const isBroadcasting of this.#index.get(topic)?.values() ?? [])
+      if (isBroadcasting) return true;
+    return false;
+  }
+
   put(group: string, topic: string, isBroadcasting: boolean): void {
     this.#rows.put({ group, topic, isBroadcasting });
     this.#addToIndex({ group, topic, isBroadcasting });
