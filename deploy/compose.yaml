@@ -33,6 +33,8 @@ x-namesrv: &namesrv
   restart: unless-stopped
   init: true
   command: [mq-raft-namesrv, --listen, "0.0.0.0:9876"]
+  environment:
+    MQ_RAFT_NAMESRV_ACCESS_MODE: ${MQ_RAFT_BROKER_ACCESS_MODE:?as for the brokers}
 
 services:
   # The one service that builds the image. All others wait for it.

@@ -32,6 +32,13 @@ test('a name server process says where it listens, serves, and stops on SIGTERM'
   deepEqual(await child.exited, { kind: 'code', code: 0 });
 });
 
+test('a name server takes registrations from other machines only if that is chosen', async (t) => {
+  const unchosen = await aProcess(t, '--listen', '0.0.0.0:0');
+  deepEqual(await unchosen.exited, { kind: 'code', code: 78 });
+  const chosen = await aProcess(t, '--listen', '0.0.0.0:0', '--access-mode', 'off');
+  equal(JSON.parse((await chosen.readyLine) ?? '{}').event, 'ready');
+});
+
 test('a name server process ends with 79 when its address is taken', async (t) => {
   const first = await aProcess(t, '--listen', '127.0.0.1:0');
   const { address } = JSON.parse((await first.readyLine) ?? '{}');

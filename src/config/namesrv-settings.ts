@@ -1,7 +1,16 @@
 /** The settings of a name server. */
 import * as z from 'zod';
 import { proxyFromSetting } from './access-settings.ts';
-import { filePath, logLevel, peerAddress, supervised, tlsSettings } from './common-settings.ts';
+import {
+  filePath,
+  isLocalAddress,
+  logLevel,
+  peerAddress,
+  supervised,
+  tlsProblems,
+  tlsSettings,
+} from './common-settings.ts';
+import { type Problem, problem } from './problem.ts';
 import { type ServerSettings, setting, type ValuesOf } from './setting.ts';
 
 const table = {
@@ -24,6 +33,18 @@ const table = {
     help: 'accept registrations only from brokers that have this cluster key',
     more: 'Give the key to the brokers first. Route lookups stay open to all clients.',
     example: '/etc/mq-raft/access.key',
+  }),
+  'access-mode': setting({
+    form: 'text',
+    value: 'off',
+    schema: z
+      .literal('off', { error: 'can only be off; access-key-file restricts who registers' })
+      .nullable(),
+    standard: null,
+    standardText: 'none',
+    help: 'let any program that reaches this port register as a broker',
+    more: 'A name server that listens beyond loopback needs this, `access-key-file`, or `tls-client-auth: nodes`. Use it only in a network that you trust: clients send their messages wherever the routes point.',
+    example: 'off',
   }),
   'proxy-from': proxyFromSetting('this port'),
   'classic-relay': setting({
@@ -56,6 +77,16 @@ const table = {
 
 export type NamesrvTable = typeof table;
 export type NamesrvValues = ValuesOf<NamesrvTable>;
+
+/** Conflicts between settings. A name server opens no port to other machines by default (ADR-12). */
+export function namesrvProblems(values: NamesrvValues): readonly Problem[] {
+  const isGuarded = values['access-key-file'] !== null || values['tls-client-auth'] === 'nodes';
+  if (isGuarded || values['access-mode'] !== null || isLocalAddress(values.listen))
+    return tlsProblems(values);
+  const what = `any program that reaches ${values.listen} could register as a broker`;
+  const hint = 'give access-key-file, or in a network that you trust, access-mode off';
+  return [problem('access-mode', what, hint)];
+}
 
 export const NAMESRV_SETTINGS: ServerSettings<NamesrvTable> = {
   program: 'mq-raft-namesrv',

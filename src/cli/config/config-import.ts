@@ -5,9 +5,9 @@ import { stringify } from 'yaml';
 import { type Property, parseProperties } from '../../base/java-properties.ts';
 import { SMALL_FILE_SIZE_BYTES_MAX } from '../../base/text-file.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
-import { word as nameSchema, tlsProblems } from '../../config/common-settings.ts';
+import { word as nameSchema } from '../../config/common-settings.ts';
 import { parseConfigFile } from '../../config/config-file.ts';
-import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
+import { NAMESRV_SETTINGS, namesrvProblems } from '../../config/namesrv-settings.ts';
 import { type Problem, problemText } from '../../config/problem.ts';
 import { settle } from '../../config/resolve-settings.ts';
 import {
@@ -192,7 +192,7 @@ function startProblems(server: 'broker' | 'namesrv', to: string, text: string): 
   const sources = { flags: {}, variables: {}, file: parseConfigFile(to, text) };
   if (server === 'namesrv') {
     const settled = settle(NAMESRV_SETTINGS, sources);
-    return settled.kind === 'refused' ? settled.problems : tlsProblems(settled.values);
+    return settled.kind === 'refused' ? settled.problems : namesrvProblems(settled.values);
   }
   const settled = settle(BROKER_SETTINGS, sources);
   return settled.kind === 'refused' ? settled.problems : brokerProblems(settled.values);

@@ -4,10 +4,9 @@ import { type Command, Option } from 'commander';
 import { PROBLEMS_SHOWN_MAX, problemLines } from '../../base/excerpt.ts';
 import { SMALL_FILE_SIZE_BYTES_MAX, TextFileError } from '../../base/text-file.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
-import { tlsProblems } from '../../config/common-settings.ts';
 import { type ConfigFile, parseConfigFile } from '../../config/config-file.ts';
 import { explained } from '../../config/configuration-page.ts';
-import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
+import { NAMESRV_SETTINGS, namesrvProblems } from '../../config/namesrv-settings.ts';
 import { nearestWord } from '../../config/nearest-word.ts';
 import { type Problem, problem, problemText } from '../../config/problem.ts';
 import { type Origin, type Settled, settle } from '../../config/resolve-settings.ts';
@@ -214,7 +213,10 @@ function settledFile(
   const sources = { flags: {}, variables, file };
   if (server === 'namesrv') {
     const settled = settle(NAMESRV_SETTINGS, sources);
-    return { ...settled, crossed: settled.kind === 'settled' ? tlsProblems(settled.values) : [] };
+    return {
+      ...settled,
+      crossed: settled.kind === 'settled' ? namesrvProblems(settled.values) : [],
+    };
   }
   const settled = settle(BROKER_SETTINGS, sources);
   return { ...settled, crossed: settled.kind === 'settled' ? brokerProblems(settled.values) : [] };

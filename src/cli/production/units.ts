@@ -52,11 +52,13 @@ WantedBy=multi-user.target ${BROKERS_TARGET}
 `;
 }
 
+const CHOICE = '# Add --access-key-file, or in a network that you trust, --access-mode off.';
+
 /** @param hasSecrets the name server has a configuration file, and runs as the user who may read its key and certificate */
 export function nameServerUnit(hasSecrets: boolean): string {
   const [user, settings] = hasSecrets
     ? ['User=mq-raft\nGroup=mq-raft', `--config ${CONFIG_DIRECTORY}/namesrv.yaml`]
-    : ['DynamicUser=yes', '--listen 0.0.0.0:9876'];
+    : [`DynamicUser=yes\n${CHOICE}`, '--listen 0.0.0.0:9876'];
   return `[Unit]
 Description=mq-raft name server
 Wants=network-online.target

@@ -3,8 +3,12 @@
  * lines on standard error.
  */
 import { unreachable } from '../../base/assert.ts';
-import { isLocalAddress, tlsProblems } from '../../config/common-settings.ts';
-import { NAMESRV_SETTINGS, type NamesrvValues } from '../../config/namesrv-settings.ts';
+import { isLocalAddress } from '../../config/common-settings.ts';
+import {
+  NAMESRV_SETTINGS,
+  type NamesrvValues,
+  namesrvProblems,
+} from '../../config/namesrv-settings.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';
 import { LineOutput, STDOUT } from '../../io/node/process/line-output.ts';
 import type { MemberProofs } from '../../namesrv/member-check.ts';
@@ -90,7 +94,7 @@ function groupAndCluster(pair: string): readonly [string, string] {
 export async function runNameServer(): Promise<void> {
   exitOnUncaught();
   const { values, notes } = settledOrEnd(NAMESRV_SETTINGS, (settled) =>
-    tlsProblems(settled.values),
+    namesrvProblems(settled.values),
   );
   const { listen, supervised } = values;
   const logger = createLogger(values['log-level'], { process: 'namesrv' });

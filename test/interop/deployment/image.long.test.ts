@@ -29,7 +29,7 @@ mv ${ROOT}.part ${ROOT}`;
 /** As the Compose file starts them, in a network of their own. */
 const INSIDE = `set -e
 id -u; node --version
-mq-raft-namesrv --listen 0.0.0.0:9876 2>/data/namesrv.log >&2 &
+mq-raft-namesrv --listen 0.0.0.0:9876 --access-mode off 2>/data/namesrv.log >&2 &
 namesrv=$!
 mq-raft-broker --cluster-id image --group-id broker-a --node-id n1 --members n1=127.0.0.1:10912 --dir /data/broker --namesrv 127.0.0.1:9876 \\
   --segment-size-bytes 8388608 --disk-reserve-bytes 0 2>/data/broker.log >&2 &

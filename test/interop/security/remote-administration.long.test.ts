@@ -25,7 +25,7 @@ async function twoGroups(owner: Owner, initFlags = '') {
     3,
     'ip addr add 10.0.0.33/24 dev eth0 && ip route replace 10.0.0.0/24 dev eth0 src 10.0.0.33',
   );
-  await site.serve(1, `mq-raft-namesrv --listen ${NAMESRV}`);
+  await site.serve(1, `mq-raft-namesrv --listen ${NAMESRV} --access-mode off`);
   const [first] = await Promise.all(
     [1, 2, 3, 4].map((n) => site.serve(n, `mq-raft-broker --config n${n}.yaml`)),
   );

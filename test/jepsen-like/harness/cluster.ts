@@ -247,6 +247,7 @@ export class Cluster {
 
   async #startNameServer(number: number): Promise<void> {
     const args = [NAME_SERVER, '--listen', this.network.nameServerAddress(number), '--supervised'];
+    args.push('--access-mode', 'off');
     const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'pipe'] });
     child.stdin.on('error', () => {}); // Its end says more than a pipe that breaks.
     child.stderr.pipe(createWriteStream(join(this.recorder.folder, `namesrv${number}.log`)));
