@@ -14,6 +14,8 @@ export interface Decision {
   readonly commands: readonly Command[];
   /** Set if the decision cannot move the consumer group back. */
   readonly overlaps?: Overlap | undefined;
+  /** A member moves back, which its command does not show. */
+  readonly isRewind?: boolean;
 }
 
 export type Place = { readonly group: string; readonly topic: string };
@@ -48,7 +50,11 @@ export class PositionLanes {
       }
       const { commands, overlaps } = decision;
       if (commands.length === 0) return decision;
-      const applied = proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
+      const records = commands.map(commandRecord);
+      const marked = decision.isRewind
+        ? records.map((each) => ({ ...each, isRewind: true }))
+        : records;
+      const applied = proposer.propose(proposer.requireTerm(), marked);
       // Not awaited, so the lock is released at once.
       if (overlaps !== undefined) return this.#overlap(key, overlaps, applied).then(() => decision);
       await applied;

@@ -288,14 +288,13 @@ function save(sources: Sources, queue: GroupQueue, intent: Intent & { kind: 'sav
   const why = reason && reasonFields(sources, reason);
   const saving = { kind: 'offsetSave', ...queue, queueOffset, ...why, atMs } as const;
   // In a queue that is not pulled, pop consumers may have deliveries past the offset on their way into the log.
-  const isForward = isPulled
-    ? at >= state.progress(group, topic, queueId).consumerOffset
-    : !hasOffset(state, queue);
+  const isRewind = at < state.progress(group, topic, queueId).consumerOffset;
+  const isForward = isPulled ? !isRewind : !hasOffset(state, queue);
   const overlaps = isForward ? { queueId, savedOffset: at } : undefined;
   if (firstLeft === Number.POSITIVE_INFINITY)
-    return { commands: progress.nextOffset === queueOffset ? [] : [saving], overlaps };
+    return { commands: progress.nextOffset === queueOffset ? [] : [saving], overlaps, isRewind };
   // The member moves backwards on purpose.
-  if (queueOffset < firstLeft) return { commands: [saving], overlaps };
+  if (queueOffset < firstLeft) return { commands: [saving], overlaps, isRewind };
   const passed = [...progress.deliveries].filter((delivery) => delivery.queueOffset < queueOffset);
   const deliveries = passed.map((delivery) => ({ ...delivery, queueId }));
   const commands: Command[] = [];
