@@ -1,22 +1,14 @@
 /** Fields that take amounts as the command line does. The browser does not submit a form while one cannot be read. */
 import type { VNode } from 'preact';
-import { exactDurationText, parseNumber, parsePeriod, parseSize } from '../base/quantities.ts';
+import { exactDurationText, parseNumber, parsePeriod } from '../base/quantities.ts';
 import { TextField, type TextProps } from './fields.tsx';
 import { useWords } from './language.ts';
 
-const PARSERS = {
-  duration: parsePeriod,
-  count: (text: string) => parseNumber(withoutRate(text)) || null,
-  size: (text: string) => parseSize(withoutRate(text)) || null,
-};
+const PARSERS = { duration: parsePeriod, count: (text: string) => parseNumber(text) || null };
 
 type Kind = keyof typeof PARSERS;
 
-function withoutRate(text: string): string {
-  return text.replace(/\/\s*s(ec(ond)?)?\s*$/i, '');
-}
-
-/** Milliseconds, bytes or a count; 0 for an empty field, and NaN for one that cannot be read. */
+/** Milliseconds or a count; 0 for an empty field, and NaN for one that cannot be read. */
 export function quantityOf(kind: Kind, text: string): number {
   return text.trim() === '' ? 0 : (PARSERS[kind](text) ?? Number.NaN);
 }

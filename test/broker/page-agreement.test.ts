@@ -15,7 +15,7 @@ import { aNodeReport } from '../cli/memory-cluster.ts';
 import { aHealth } from '../cli/memory-group.ts';
 import { HOSTS, SharedMachines } from '../cli/shared-machines.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
-import { type Fixture, GROUP, TOPIC } from './broker-fixture.ts';
+import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
 import { openPage, posted } from './page-fixture.ts';
 
@@ -183,6 +183,16 @@ test('the page and the command line take the same values for a setting', async (
     const { exit } = await runAt(broker, 'cluster', 'settings', 'set', key, value, '--dry-run');
     equal(exit === 0, status === 200, `${value}: ${answer.error}`);
   }
+});
+
+test('a topic is created while a broker group is silent, and not twice', async (t) => {
+  const { change, raw } = await openPage(t, await openBroker());
+  const order = { topic: 'new', queueCount: 1, messageTypes: [], isFixed: false };
+  deepEqual(
+    (await change('topicCreate', order)).lacking.map(({ group }) => group),
+    ['g3'],
+  );
+  match((await raw('topicCreate', posted(order))).answer.error, /exists/);
 });
 
 test('what is typed too large is refused with its real limit, and without the name of a field', async (t) => {

@@ -23,6 +23,7 @@ test('a typed time is local unless it names a zone, or is an age', () => {
     ['2026-11-20T10:03Z', Date.UTC(2026, 10, 20, 10, 3)],
     ['2026-11-20 10:03 -05:00', Date.UTC(2026, 10, 20, 15, 3)],
     ['2h ago', Date.UTC(2026, 10, 20, 10)],
+    ['-2h', Date.UTC(2026, 10, 20, 10)],
     ['2026-02-30', null],
     ['30', null],
     ['', null],

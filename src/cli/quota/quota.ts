@@ -1,10 +1,12 @@
 /** `mq-raft quota set|list|delete`. */
 
 import { type Command, Option } from 'commander';
-import { ambiguityOf, isNone, parseNumber, parseSize } from '../../base/quantities.ts';
+import { ambiguityOf } from '../../base/quantities.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import {
+  amountIn,
   DEFAULT_QUOTA,
+  limitOfText,
   QUOTA_MEASURES,
   QUOTA_SCOPES,
   type Quota,
@@ -80,18 +82,16 @@ function changing(command: Command): Command {
     .option('--dry-run', 'check and show the change without making it');
 }
 
-/** @returns 0 for no limit. The number 0 is refused, because it reads as "allow nothing". */
+/** @returns 0 for no limit */
 export function parseLimit(measure: QuotaMeasure, text: string): number {
-  const clean = text.normalize('NFKC').trim().toLowerCase();
-  if (isNone(text)) return 0;
+  const limit = limitOfText(measure, text);
+  if (limit !== null) return limit;
   const isBytes = measure.endsWith('bytes');
-  const amount = measure === 'connections' ? clean : clean.replace(/\s*\/\s*s(ec(ond)?)?$/, '');
-  const limit = isBytes ? parseSize(amount) : parseNumber(amount);
-  if (limit !== null && limit > 0) return limit;
   const example = `${isBytes ? 'a size such as 10MiB' : 'a whole number from 1 up'}${measure === 'connections' ? '' : ', per second'}`;
   throw usageError(
     `--${measure} '${text}' is not a limit`,
-    ambiguityOf(amount, 'amount') ?? `give ${example}, or none to remove the limit`,
+    ambiguityOf(amountIn(measure, text), 'amount') ??
+      `give ${example}, or none to remove the limit`,
   );
 }
 

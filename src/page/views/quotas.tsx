@@ -2,7 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import { DEFAULT_QUOTA, type Quota, quotaId } from '../../protocol/quota.ts';
+import { DEFAULT_QUOTA, limitOfText, type Quota, quotaId } from '../../protocol/quota.ts';
 import { Action, Confirmation, useAct } from '../act.tsx';
 import type { QuotaRow } from '../api-cluster.ts';
 import { useAnswer } from '../ask.ts';
@@ -11,7 +11,6 @@ import { countText, sizeText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Answered, type Column, Empty, Foreign, Head, Pager, Table } from '../parts.tsx';
 import type { Place } from '../place.ts';
-import { QuantityField, quantityOf } from '../quantity-fields.tsx';
 import type { Words } from '../words.ts';
 import { Finder } from './finder.tsx';
 
@@ -110,9 +109,11 @@ function SetQuota({
   const [name, setName] = useState(known?.name ?? '');
   const [measure, setMeasure] = useState(known?.measure ?? 'send-messages');
   const [limit, setLimit] = useState(String(known?.limit ?? ''));
-  const kind = measure.endsWith('bytes') ? 'size' : 'count';
+  const { example, problem } = common.quantities[measure.endsWith('bytes') ? 'size' : 'count'];
+  const amount = limitOfText(measure, limit);
   const save = async (): Promise<void> => {
-    const quota = { scope, name: name.trim(), measure, limit: quantityOf(kind, limit) };
+    if (amount === null) return;
+    const quota = { scope, name: name.trim(), measure, limit: amount };
     if ((await act.make('quotaSet', { quotas: [quota] })) !== null) onClose();
   };
   return (
@@ -141,8 +142,9 @@ function SetQuota({
             />
           </>
         )}
-        <QuantityField
-          kind={kind}
+        <TextField
+          example={example}
+          problem={amount === null ? problem : ''}
           isRequired
           label={`${quotas.limit}: ${quotas.measures[measure]}`}
           value={limit}

@@ -64,7 +64,7 @@ export const frameEn = {
       },
       count: {
         example: '',
-        problem: 'Enter a whole number above 0, without a point, such as 8 or 10k.',
+        problem: 'Enter a whole number above 0 without a point, such as 8 or 10k.',
       },
       size: { example: '10MiB', problem: 'Enter a size above 0, such as 512k or 10MiB.' },
     },

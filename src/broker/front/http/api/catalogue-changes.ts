@@ -20,6 +20,7 @@ import { type AnswerTo, BrokerError, type BrokerRequest } from '../../../common/
 import { API_LIMITS } from '../limits.ts';
 import { type AnyChange, change, confirmedForm, idsForm } from './change.ts';
 import { settingText } from './form.ts';
+import { askEach } from './lists.ts';
 import type { PageSources } from './page-sources.ts';
 
 const user = z.string();
@@ -132,7 +133,7 @@ export function catalogueChanges({
       FORMS.topicCreate,
       async ({ isFixed, queueCount, ...order }) => {
         // The same request would change a topic that exists.
-        await refuseKnown(inAll({ kind: 'topicDescribe', topic: order.topic }), order.topic);
+        await refuseKnown(cluster, order.topic);
         const wish = { type: order.messageTypes, fixed: isFixed, once: order.onceMs };
         const { queues, fixed } =
           queueCount === undefined
@@ -251,12 +252,17 @@ function removingChanges(
   };
 }
 
-async function refuseKnown(described: Promise<unknown>, topic: string): Promise<void> {
-  try {
-    await described;
-  } catch (error) {
-    if (error instanceof BrokerError && error.code === 'topicNotFound') return;
-    throw error;
-  }
+/** A silent broker group is passed over. If it keeps the catalogue, the creation fails anyway. */
+async function refuseKnown(cluster: PageSources['cluster'], topic: string): Promise<void> {
+  const { parts } = await askEach(cluster, (brokerGroup) =>
+    cluster.ask(brokerGroup, { kind: 'topicDescribe', topic }, API_LIMITS.callMs).then(
+      () => true,
+      (error: unknown) => {
+        if (error instanceof BrokerError && error.code === 'topicNotFound') return false;
+        throw error;
+      },
+    ),
+  );
+  if (!parts.includes(true)) return;
   throw brokerError('topicExists', { topic });
 }
