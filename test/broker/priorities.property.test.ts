@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import type { DeliveredMessage } from '../../src/broker/common/broker-api.ts';
 import { Matchers } from '../../src/broker/group/core/consume/matcher.ts';
 import { planDelivery } from '../../src/broker/group/messaging/pop/delivery-plan.ts';
+import { FIRST_WINDOW } from '../../src/broker/group/messaging/pop/due-window.ts';
 import { surveyQueues } from '../../src/broker/group/messaging/pop/queue-survey.ts';
 import { REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { type Fixture, GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
@@ -82,8 +83,9 @@ function planned({ replica }: Fixture, hasForgotten: boolean): readonly string[]
   const { state } = replica;
   const [topic, group] = [state.topic(TOPIC)!, state.group(GROUP)!]; // both are there
   const open = { isDeadLetterTopic: false, isLocked: () => false, orderedEnds: new Map() };
+  const window = { window: FIRST_WINDOW, wantedCount: 2, startQueue: 0 };
   const suspects = { judge: () => null };
-  const { views } = surveyQueues({ state, topic, group, suspects, nowMs: 0, ...open });
+  const { views } = surveyQueues({ state, topic, group, suspects, nowMs: 0, ...open, ...window });
   const { picks } = planDelivery(views, {
     state,
     topic: TOPIC,

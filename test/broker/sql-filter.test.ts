@@ -1,7 +1,7 @@
 /** Filters in SQL, from the poll to the end of the message. The language has its tests in src/protocol/. */
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { MATCHERS } from '../../src/broker/common/limits/consume.ts';
+import { STEPS } from '../../src/broker/common/limits/consume.ts';
 import type { SubscriptionEvent } from '../../src/broker/group/core/consume/subscriptions.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 
@@ -105,7 +105,7 @@ test('groups with the same filter go through their topics side by side', async (
 
 test('many that came back and are left out do not keep a poll from what is new', async () => {
   const { send, receive, clock } = await opened();
-  const count = MATCHERS.dueMax + 100;
+  const count = 4 * STEPS.dueLookedAtMax + 100;
   for (let sent = 0; sent < count; sent += 1_000) {
     await send(...Array.from({ length: 1_000 }, (_, i) => paid(`${sent}-${i}`, '1')));
   }

@@ -3,10 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { CorruptionError } from '../../src/base/errors.ts';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
-import {
-  DEAD_LETTERS_PER_SWEEP_MAX,
-  SUBSCRIPTIONS,
-} from '../../src/broker/common/limits/consume.ts';
+import { STEPS, SUBSCRIPTIONS } from '../../src/broker/common/limits/consume.ts';
 import { HOLDS } from '../../src/broker/common/limits/produce.ts';
 import { PULL_LIMITS } from '../../src/broker/common/limits/pull.ts';
 import { TRANSACTIONS } from '../../src/broker/group/core/messages/transaction-limits.ts';
@@ -101,7 +98,7 @@ test('deliveries that the sweep cannot move keep no other from the dead-letter t
   const { broker, clock, receive, send, serve } = fixture;
   await serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
   const old = { filter: { tags: ['old'] } };
-  for (let at = 0; at < DEAD_LETTERS_PER_SWEEP_MAX; at++) await send({ tag: 'old' });
+  for (let at = 0; at < STEPS.movedInVainMax; at++) await send({ tag: 'old' });
   while ((await receive(old)).length > 0);
   damageLog(fixture);
   await send({ tag: 'old' });

@@ -39,6 +39,19 @@ export class Slices {
   }
 }
 
+/** Visits the first `countMax` items now, and as many in each later turn of the event loop. `visit` must not throw. */
+export function inSteps<T>(
+  clock: Clock,
+  items: readonly T[],
+  countMax: number,
+  visit: (step: readonly T[]) => void,
+  from = 0,
+): void {
+  const to = from + countMax;
+  visit(from === 0 && to >= items.length ? items : items.slice(from, to));
+  if (to < items.length) clock.setTimer(0, () => inSteps(clock, items, countMax, visit, to));
+}
+
 /** Derived state may change between two items. @throws BrokerError as `requireCaller` */
 export async function forEachInSlices<T>(
   clock: Clock,

@@ -1,7 +1,6 @@
 /** What services read of derived state, by the names of topics and consumer groups. */
 
-import type { LocalOffset, PhysicalOffset, Term } from '../../base/units.ts';
-import { advance } from '../../base/units.ts';
+import { advance, LocalOffset, type PhysicalOffset, type Term } from '../../base/units.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { incarnationOf } from '../../raft/incarnation.ts';
@@ -289,6 +288,12 @@ export abstract class StateReader {
     return this.tables.consumerOffsets.progress({ group, topicNumber, queueId }, min);
   }
 
+  /** That of `progress`, which copies all deliveries in flight. */
+  consumerOffset(group: string, topic: string, queueId: number): LocalOffset {
+    const { deliveries, nextOffset, order } = this.inFlightOf(group, topic, queueId);
+    return QueueOffset(Math.min(nextOffset, deliveries.first ?? Infinity, order.first ?? Infinity));
+  }
+
   /** Like `progress`, without a copy: valid until the next entry is applied. */
   inFlightOf(group: string, topic: string, queueId: number): InFlightMessages {
     const topicNumber = this.topicNumber(topic);
@@ -305,11 +310,13 @@ export abstract class StateReader {
   }
 
   /** The client's deliveries in all queues. */
-  deliveriesTo(clientId: string): readonly HeldMessage[] {
-    return this.tables.consumerOffsets.deliveriesTo(clientId).flatMap((each) => {
+  deliveriesTo(clientId: string, countMax = Infinity): readonly HeldMessage[] {
+    const found: HeldMessage[] = [];
+    for (const each of this.tables.consumerOffsets.deliveriesTo(clientId)) {
       const queue = namedQueue(this.tables, each);
-      return queue === null ? [] : [{ ...queue, inFlight: each.inFlight }];
-    });
+      if (queue !== null && found.push({ ...queue, inFlight: each.inFlight }) >= countMax) break;
+    }
+    return found;
   }
 
   /** Topics that the consumer group has received from. */

@@ -7,7 +7,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     MOVED_SENDS SUBSCRIPTION_SYNC CLIENT_LIST.textLengthMax CLIENT_LIST.topicsMax
     RECENT_SENDS RESET RETENTION RETRY_HAND_OVER SCAN SEARCH_LIMITS SEND_BACK STANDBYS
     COLD_READS.behindBytesMin COLD_READS.inFlightBytesMax FOLLOWER_READS
-    DEAD_LETTERS_PER_SWEEP_MAX APPENDS.jointSizeBytesMax APPENDS.openCountMax APPENDS.openSizeBytesMax
+    STEPS APPENDS.jointSizeBytesMax APPENDS.openCountMax APPENDS.openSizeBytesMax
     AUTO_RENEW.renewalsPerProposalMax CONSUME_LIMITS.scannedUnitsMax CONSUME_LIMITS.untypedPauseMs
     DEAD_LETTERS.readPerPageMax STOPPED.lookAheadMax STOPPED.loopsMax STOPPED.waitMsMax SUSPECTS.claimMs SUSPECTS.doubtsMax SUSPECTS.recessMs SUSPECTS.recheckMs SUSPECTS.rememberedMax SUSPECTS.timeSliceMs
     EXPANDING.answerMsMax FOUND.ownerMs FOUND.roundsMax FOUND.sameQuestionsMax GATEWAY_LIMITS.callMsMax LITE_LIMITS.clientsKnownMax

@@ -47,10 +47,8 @@ export const STOPPED = {
 /** Bounds of the leader's cache of filter results. */
 export const MATCHERS = {
   countMax: 64,
-  /** Messages whose result is cached: enough for all that are due again plus one scan of new ones. */
+  /** Messages whose result is cached: enough for the expired deliveries of a round plus one scan of new ones. */
   foundMax: 8_192,
-  /** Messages due for redelivery that are matched at once; the others wait. */
-  dueMax: 4_096,
 } as const;
 
 /** Bounds for reading messages only to apply an SQL filter; `scannedUnitsMax` bounds their number per scan. */
@@ -166,7 +164,30 @@ export const DEAD_LETTERS = {
   countedReplaysMax: 10_000,
 } as const;
 
-/** Dead letters that one sweep moves; the next one takes the rest. */
-export const DEAD_LETTERS_PER_SWEEP_MAX = 256;
+/** What one step does of work that grows with a backlog or with the consumers. Other work goes on between two steps. */
+export const STEPS = {
+  /** Polls that one round of a dispatcher plans; fewer if each looks through a wide window (pop/due-window.ts). */
+  pollsMax: 256,
+  widePollsMax: 32,
+  /** A round takes no further poll when its polls ask for this many messages, get this many bytes, or pass this many messages. */
+  wantedMax: 1_024,
+  sizeBytesMax: 32 * MIB,
+  passedMax: 8_192,
+  /** Expired deliveries that a step looks at, beyond those that polls ask for. */
+  dueLookedAtMax: 1_024,
+  /** The pause before a dispatcher looks at the next ones. */
+  duePauseMs: 5,
+  /** Dead letters on their way, for all dispatchers together and again for the sweep. */
+  movesMax: 128,
+  movesSizeBytesMax: 4 * MIB,
+  /** A sweep leaves the rest to the next one after this many deliveries that stay, or this many of them that it has tried to move. */
+  sweptInVainMax: 16_384,
+  movedInVainMax: 256,
+  /** Dispatchers or pulls that are woken in one turn of the event loop. */
+  wakesMax: 256,
+  /** Pairs of consumer group and topic whose window is remembered. */
+  windowsMax: 4_096,
+} as const;
+
 /** Clients that the leader remembers: more than a gRPC port can register. */
 export const CLIENTS_MAX = 200_000;

@@ -37,8 +37,6 @@ export interface Claim {
 export interface Matcher extends Condition {
   /** The filter without its cached results: small enough to keep after the polls end. */
   readonly condition: Condition;
-  /** How many expired deliveries one plan examines. */
-  readonly dueMax: number;
   /** Caches the result of reading a message. */
   learn(unit: QueueUnit, isMatch: boolean): void;
   /** Set if a message that does not match must be left for another member. Absent while no other filter is live. */
@@ -71,7 +69,6 @@ export function conditionOf(filter: ReceiveRequest['filter']): TagCondition | Sq
 class TagCondition implements Condition {
   readonly name: string;
   readonly takesAll: boolean;
-  readonly dueMax = Number.POSITIVE_INFINITY;
   readonly #tags: ReadonlySet<string>;
   readonly #codes: ReadonlySet<number>;
 
@@ -96,7 +93,6 @@ class TagCondition implements Condition {
 class SqlCondition implements Condition {
   readonly name: string;
   readonly takesAll = false;
-  readonly dueMax = LIMITS.dueMax;
   readonly #expression: SqlExpression;
 
   constructor(expression: SqlExpression) {
@@ -116,7 +112,6 @@ class SqlCondition implements Condition {
 class GroupMatcher implements Matcher {
   readonly name: string;
   readonly takesAll: boolean;
-  readonly dueMax: number;
   readonly condition: TagCondition | SqlCondition;
   readonly #group: string;
   /** Results by physical offset, whose message never changes. */
@@ -129,7 +124,6 @@ class GroupMatcher implements Matcher {
     this.condition = condition;
     this.name = condition.name;
     this.takesAll = condition.takesAll;
-    this.dueMax = condition.dueMax;
   }
 
   glance(unit: QueueUnit): boolean | null {

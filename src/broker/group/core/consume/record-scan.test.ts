@@ -61,7 +61,6 @@ test('a round reads a bounded share, and lets others work in between', async () 
       const matcher: Matcher = {
         ...condition,
         condition,
-        dueMax: 0,
         glance: () => null,
         learn: () => undefined,
       };

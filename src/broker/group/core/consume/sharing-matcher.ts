@@ -46,7 +46,6 @@ class SharingMatcher implements Matcher {
   readonly name: string;
   readonly takesAll: boolean;
   readonly condition: Condition;
-  readonly dueMax = LIMITS.dueMax;
   readonly #group: string;
   readonly #plain: Matcher;
   readonly #rivalries: readonly Rivalry[];

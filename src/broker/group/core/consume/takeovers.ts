@@ -172,7 +172,7 @@ export class Takeovers {
     const { state } = this.#options;
     const { group, queueId, topic } = stop.queue;
     if (state.topic(topic) === null || state.topicNumber(topic) !== stop.topicNumber) return false;
-    const { consumerOffset } = state.progress(group, topic, queueId);
+    const consumerOffset = state.consumerOffset(group, topic, queueId);
     return consumerOffset <= stop.queueOffset && this.#isLive(stop, watch);
   }
 

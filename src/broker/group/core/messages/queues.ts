@@ -50,7 +50,7 @@ export function hasMessage(
 ): boolean {
   if (state.pulling.queues(group, topic).has(queueId)) return false;
   const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
-  const [due] = deliveries.dueUntil(nowMs);
+  const isDue = (deliveries.firstDueMs ?? Infinity) <= nowMs;
   const { next } = state.queueRange(topic, queueId);
-  return nextOffset < next || due !== undefined || order.ready.length > 0;
+  return nextOffset < next || isDue || order.ready.length > 0;
 }

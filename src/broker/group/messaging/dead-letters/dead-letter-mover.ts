@@ -16,6 +16,7 @@ import type {
   InFlight,
   TopicConfig,
 } from '../../../../store/state/derived-state.ts';
+import { STEPS } from '../../../common/limits/consume.ts';
 import { deadLetterTopicOf } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
@@ -40,7 +41,7 @@ export interface MoveConditions {
 }
 
 /** Needs no second check: the attempt count of a delivery never changes. */
-const OUT_OF_ATTEMPTS: MoveConditions = {
+export const OUT_OF_ATTEMPTS: MoveConditions = {
   reason: 'expired',
   mayMove: () => true,
   onMoved: () => undefined,
@@ -48,9 +49,20 @@ const OUT_OF_ATTEMPTS: MoveConditions = {
 
 export class DeadLetterMover {
   readonly #context: GroupContext;
+  readonly #onIdle: () => void;
+  /** The moves in the background. */
+  #openCount = 0;
+  #openBytes = 0;
 
-  constructor(context: GroupContext) {
+  /** @param onIdle called when the last move in the background has ended */
+  constructor(context: GroupContext, onIdle: () => void = () => undefined) {
     this.#context = context;
+    this.#onIdle = onIdle;
+  }
+
+  /** Whether another move may begin in the background. */
+  get hasRoom(): boolean {
+    return this.#openCount < STEPS.movesMax && this.#openBytes < STEPS.movesSizeBytesMax;
   }
 
   /** Moves the message on behalf of the holder of the delivery. */
@@ -67,7 +79,7 @@ export class DeadLetterMover {
     });
   }
 
-  /** Moves the message of an expired delivery. Does nothing while the message is locked. */
+  /** Moves the message of an expired delivery. Requires room. Does nothing while the message is locked. */
   moveInBackground(
     { group, topic, queueId, inFlight }: ExpiredDelivery,
     { reason, mayMove, onMoved }: MoveConditions = OUT_OF_ATTEMPTS,
@@ -77,6 +89,9 @@ export class DeadLetterMover {
     const name = { group: group.group, topic: topic.topic, queueId, queueOffset, deliveryId };
     const release = locks.tryLock(keyOf(name));
     if (release === null) return;
+    const sizeBytes = replica.state.queueUnit(topic.topic, queueId, queueOffset)?.sizeBytes ?? 0;
+    this.#openCount++;
+    this.#openBytes += sizeBytes;
     runInBackground(async () => {
       try {
         const term = proposer.requireTerm();
@@ -88,6 +103,8 @@ export class DeadLetterMover {
         if (outcome === 'ok') onMoved(message);
       } finally {
         release();
+        this.#openBytes -= sizeBytes;
+        if (--this.#openCount === 0) this.#onIdle();
       }
     });
   }

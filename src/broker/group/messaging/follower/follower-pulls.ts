@@ -84,7 +84,7 @@ export class FollowerPulls {
     const { state } = this.#context;
     const { group, topic, queueId, queueOffset } = request;
     if (!this.#pulling.places.isForFollower(request)) return null;
-    if (queueOffset < state.progress(group, topic, queueId).consumerOffset) return null;
+    if (queueOffset < state.consumerOffset(group, topic, queueId)) return null;
     const { min: queueMin, next: queueEnd } = state.queueRange(topic, queueId);
     const topicNumber = state.topicNumber(topic);
     const pulled = await this.#read(

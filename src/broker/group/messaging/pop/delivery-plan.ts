@@ -38,6 +38,7 @@ export interface PickedMessage {
 
 export interface DeliveryPlan {
   readonly picks: readonly PickedMessage[];
+  readonly sizeBytes: number;
   /** The new next offset of each queue that delivers messages or skips filtered ones. Empty if there is nothing to do. */
   readonly nextOffsets: ReadonlyMap<number, QueueOffset>;
   /** How far each queue in `nextOffsets` advances, if at all. */
@@ -196,7 +197,7 @@ class Planner {
     }
     if (suspects.length === 0) return;
     suspects.sort((a, b) => a.due.crashCount - b.due.crashCount || a.due.attempt - b.due.attempt);
-    for (const { view, due, dueBeforeCount } of suspects.slice(0, this.#options.matcher.dueMax)) {
+    for (const { view, due, dueBeforeCount } of suspects) {
       if (this.isFull || !hasRoom(taken.size, due)) break;
       if (this.#takeAgain(view, due, dueBeforeCount)) taken.add(due);
     }
@@ -204,13 +205,12 @@ class Planner {
   }
 
   #takeDue(): void {
-    let looksLeft = this.#options.matcher.dueMax;
     for (const view of this.#views) {
       const kept: Redelivery[] = [];
       for (const due of view.due) {
         const isTaken =
           !isRationed(due) &&
-          looksLeft-- > 0 &&
+          this.#picks.length < this.#options.countMax &&
           (this.#takeAgain(view, due, kept.length) || this.#dropLeft(view, due));
         if (!isTaken) kept.push(due);
       }
@@ -239,6 +239,8 @@ class Planner {
     if (unit === null || this.#options.matcher.glance(unit) !== false) return false;
     if (this.#isClaimed(view, expired.queueOffset, unit) || this.#stopsAt(view, unit)) return false;
     this.#passOn(view, 'unwanted', expired.queueOffset);
+    // The next one in the order of the queue may be outside the window.
+    if (view.isCut) view.isBusy = true;
     return true;
   }
 
@@ -257,9 +259,9 @@ class Planner {
       return true;
     }
     const leftCount = this.#passedOn.get(view.queueId)?.left?.length ?? 0;
-    if (view.due.length + leftCount >= MEMBER_FILTERS.leftMax) return false;
+    if (view.dueCount() + leftCount >= MEMBER_FILTERS.leftMax) return false;
     this.#passOn(view, 'left', view.nextOffset);
-    view.busyCount++;
+    view.isBusy = true;
     this.#advance(view);
     return true;
   }
@@ -274,7 +276,7 @@ class Planner {
 
   #hold(view: QueueView, orderKey: number): void {
     view.order.hold(orderKey, view.nextOffset);
-    view.hasWaiting = true;
+    view.hasWaiting ||= view.order.mayTake(orderKey);
     this.#noteOrder(view, orderKey);
     this.#advance(view);
   }
@@ -284,6 +286,8 @@ class Planner {
     const { only } = this.#options;
     for (const view of this.#views) {
       for (const { orderKey } of view.order.ready(only)) {
+        if (this.#isBlocked(view, view.due.length)) break;
+        if (this.#unread.length > this.#options.lookAhead) return;
         while (!this.#isBlocked(view, view.due.length) && view.order.mayTake(orderKey)) {
           const waiting = view.order.waiting(orderKey);
           if (waiting === null || this.#isUndecided(view, waiting)) break;
@@ -313,6 +317,7 @@ class Planner {
   plan(): DeliveryPlan {
     return {
       picks: this.#picks,
+      sizeBytes: this.#pickedBytes,
       nextOffsets: new Map([...this.#touched].map((view) => [view.queueId, view.nextOffset])),
       passedCounts: this.#passedCounts,
       waiting: new Map(
@@ -410,7 +415,7 @@ class Planner {
 
   /** @param dueBeforeCount expired deliveries that precede the message in question */
   #isBlocked(view: QueueView, dueBeforeCount: number): boolean {
-    return this.#options.isInQueueOrder && view.busyCount + dueBeforeCount > 0;
+    return this.#options.isInQueueOrder && (view.isBusy || dueBeforeCount > 0);
   }
 
   #isWanted({ orderKey }: QueueUnit): boolean {
@@ -455,7 +460,7 @@ class Planner {
     }
     this.#pickedBytes = sizeBytes;
     this.#picks.push(message);
-    view.busyCount++;
+    view.isBusy = true;
     return true;
   }
 

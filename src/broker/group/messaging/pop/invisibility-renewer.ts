@@ -12,15 +12,12 @@
 import { assert } from '../../../../base/assert.ts';
 import { PeriodicTask } from '../../../../io/periodic-task.ts';
 import type { AckOutcome, RenewRequest } from '../../../../protocol/requests/consume.ts';
-import type { GroupConfig, InFlight, TopicConfig } from '../../../../store/state/derived-state.ts';
+import type { InFlight } from '../../../../store/state/derived-state.ts';
+import type { DuePlace } from '../../../../store/state/tables/consumers/deliveries.ts';
 import type { ChangeInvisibleCommand } from '../../../../store/state/tables/consumers/formats.ts';
-import {
-  AUTO_RENEW,
-  DEAD_LETTERS_PER_SWEEP_MAX,
-  SUBSCRIPTIONS,
-} from '../../../common/limits/consume.ts';
+import { AUTO_RENEW, STEPS, SUBSCRIPTIONS } from '../../../common/limits/consume.ts';
 import { deadLetterTopicOf } from '../../../common/names.ts';
-import { deliveryKeyOf } from '../../../common/receipt-handle.ts';
+import { inSteps } from '../../../common/slices.ts';
 import type { GroupContext, LeaderTask } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 import { messageKey } from '../../core/leader/message-locks.ts';
@@ -31,15 +28,20 @@ import {
   deliveryOf,
   handleFor,
 } from '../../core/messages/in-flight.ts';
-import type { DeadLetterMover, MoveConditions } from '../dead-letters/dead-letter-mover.ts';
+import {
+  DeadLetterMover,
+  type ExpiredDelivery as InFlightMessage,
+  type MoveConditions,
+  OUT_OF_ATTEMPTS,
+} from '../dead-letters/dead-letter-mover.ts';
 import { isExhausted } from './queue-survey.ts';
 import type { Suspects } from './suspects.ts';
 
-interface InFlightMessage {
-  readonly group: GroupConfig;
-  readonly topic: TopicConfig;
-  readonly queueId: number;
-  readonly inFlight: InFlight;
+/** What the sweep has done since its last long pause. */
+interface Sweep {
+  lookedAtCount: number;
+  triedCount: number;
+  movedCount: number;
 }
 
 export class InvisibilityRenewer implements LeaderTask {
@@ -47,17 +49,19 @@ export class InvisibilityRenewer implements LeaderTask {
   readonly #deadLetterMover: DeadLetterMover;
   readonly #suspects: Suspects;
   readonly #scans: PeriodicTask;
-  /** Deliveries that an earlier sweep of this round tried to move. Those that stay must not starve the others. */
-  #triedKeys: ReadonlySet<string> = new Set();
+  /** The expired deliveries that the sweep has yet to see. Those that stay must not starve the others. */
+  #unswept: Iterator<InFlightMessage, undefined> | null = null;
+  #sweep: Sweep | null = null;
+  #waitsForRoom = false;
 
-  constructor(context: GroupContext, deadLetterMover: DeadLetterMover, suspects: Suspects) {
+  constructor(context: GroupContext, suspects: Suspects) {
     this.#context = context;
-    this.#deadLetterMover = deadLetterMover;
-    this.#suspects = suspects;
-    this.#scans = new PeriodicTask(context.clock, () => {
-      this.#sweep(context.time.nowMs());
-      return AUTO_RENEW.scanPeriodMs;
+    // A mover of its own leaves the dispatchers room for their dead letters.
+    this.#deadLetterMover = new DeadLetterMover(context, () => {
+      if (this.#waitsForRoom) this.#scans.wake();
     });
+    this.#suspects = suspects;
+    this.#scans = new PeriodicTask(context.clock, () => this.#sweepStep(context.time.nowMs()));
     context.time.onSetBack((byMs) => this.#bringForward(byMs));
   }
 
@@ -69,6 +73,8 @@ export class InvisibilityRenewer implements LeaderTask {
 
   stop(): void {
     this.#scans.stop();
+    this.#unswept = null;
+    this.#sweep = null;
   }
 
   async renew(request: RenewRequest): Promise<readonly AckOutcome[]> {
@@ -90,10 +96,15 @@ export class InvisibilityRenewer implements LeaderTask {
 
   /** Only shortens the client's deliveries. The handles stay valid, so late acknowledgements still succeed. */
   release(clientId: string): void {
-    const { state, time } = this.#context;
-    const untilMs = time.nowMs() + AUTO_RENEW.releaseDelayMs;
+    const { clock, state, time } = this.#context;
     const left = state.deliveriesTo(clientId);
-    this.#suspects.noteGone(left.map(({ inFlight }) => inFlight));
+    inSteps(clock, left, STEPS.dueLookedAtMax, (step) =>
+      this.#suspects.noteGone(
+        step.map(({ inFlight }) => inFlight),
+        left.length,
+      ),
+    );
+    const untilMs = time.nowMs() + AUTO_RENEW.releaseDelayMs;
     this.#shorten(
       left
         .filter(({ inFlight }) => inFlight.autoRenew && inFlight.invisibleUntilMs > untilMs)
@@ -101,34 +112,53 @@ export class InvisibilityRenewer implements LeaderTask {
     );
   }
 
-  #sweep(nowMs: number): void {
-    const triedKeys = new Set<string>();
-    let deadLetters = 0;
-    for (const message of this.#messagesDue(nowMs, nowMs)) {
-      const { group, topic, inFlight } = message;
-      // A dead letter has nowhere left to go.
-      if (topic.topic === deadLetterTopicOf(group)) continue;
-      const key = deliveryKeyOf(inFlight);
-      if (this.#triedKeys.has(key)) {
-        triedKeys.add(key);
-        continue;
-      }
-      if (deadLetters >= DEAD_LETTERS_PER_SWEEP_MAX) continue;
-      const next = this.#suspects.judge(message, nowMs);
-      const isOver = next !== null && isExhausted(next.attempt, group, false);
-      const conditions = isOver ? undefined : this.#ifUnwanted(message, nowMs);
-      if (conditions === null) continue;
-      deadLetters++;
-      triedKeys.add(key);
-      this.#deadLetterMover.moveInBackground(message, conditions);
+  /** @returns the pause before the next step */
+  #sweepStep(nowMs: number): number {
+    const mover = this.#deadLetterMover;
+    // In a pulled queue, expired deliveries go only to pull consumers.
+    this.#unswept ??= this.#messagesDue(nowMs, true);
+    this.#sweep ??= { lookedAtCount: 0, triedCount: 0, movedCount: 0 };
+    const sweep = this.#sweep;
+    let isOver =
+      sweep.lookedAtCount - sweep.movedCount >= STEPS.sweptInVainMax ||
+      sweep.triedCount - sweep.movedCount >= STEPS.movedInVainMax;
+    for (let count = 0; !isOver && count < STEPS.dueLookedAtMax && mover.hasRoom; count++) {
+      const message = this.#unswept?.next().value;
+      isOver = message === undefined;
+      if (message === undefined) this.#unswept = null;
+      else this.#moveIfOver(message, sweep, nowMs);
     }
-    this.#triedKeys = deadLetters < DEAD_LETTERS_PER_SWEEP_MAX ? new Set() : triedKeys;
+    this.#waitsForRoom = !isOver && !mover.hasRoom;
+    if (isOver) this.#sweep = null;
+    return isOver || this.#waitsForRoom ? AUTO_RENEW.scanPeriodMs : 0;
+  }
+
+  #moveIfOver(message: InFlightMessage, sweep: Sweep, nowMs: number): void {
+    const { group, topic } = message;
+    sweep.lookedAtCount++;
+    // A dead letter has nowhere left to go.
+    if (topic.topic === deadLetterTopicOf(group) || this.#isLocked(message)) return;
+    const next = this.#suspects.judge(message, nowMs);
+    const isOver = next !== null && isExhausted(next.attempt, group, false);
+    const conditions = isOver ? OUT_OF_ATTEMPTS : this.#ifUnwanted(message, nowMs);
+    if (conditions === null) return;
+    sweep.triedCount++;
+    this.#deadLetterMover.moveInBackground(message, {
+      ...conditions,
+      onMoved: (moved) => {
+        sweep.movedCount++;
+        conditions.onMoved(moved);
+      },
+    });
   }
 
   /** Without this, each delivery and every ordered message behind it would wait `byMs` longer. */
   #bringForward(byMs: number): void {
     if (!this.#scans.isStarted) return;
-    const free = [...this.#inFlightMessages()].filter((message) => !this.#isLocked(message));
+    this.#unswept = null;
+    const free = [...this.#messagesDue(Number.MAX_SAFE_INTEGER, false)].filter(
+      (message) => !this.#isLocked(message),
+    );
     this.#shorten(
       free.map((message) =>
         changeOf(nameOf(message), Math.max(0, message.inFlight.invisibleUntilMs - byMs)),
@@ -139,7 +169,8 @@ export class InvisibilityRenewer implements LeaderTask {
   #shorten(changes: readonly ChangeInvisibleCommand[]): void {
     runInBackground(async () => {
       await this.#change(changes);
-      for (const { group, topic } of changes) this.#context.wake(group, topic);
+      const lanes = new Map(changes.map((each) => [`${each.group} ${each.topic}`, each]));
+      for (const { group, topic } of lanes.values()) this.#context.wake(group, topic);
     });
   }
 
@@ -185,24 +216,27 @@ export class InvisibilityRenewer implements LeaderTask {
     return count;
   }
 
-  /** Deliveries that have expired, or will by `untilMs`. */
-  *#messagesDue(nowMs: number, untilMs: number): Generator<InFlightMessage> {
+  /** Deliveries that have expired, or will by `untilMs`. Each is current, however long the caller pauses between two. */
+  *#messagesDue(untilMs: number, skipsPulled: boolean): Generator<InFlightMessage, undefined> {
     const { state } = this.#context;
-    for (const { group: groupName, topic: topicName, queueId } of state.queuesDue(untilMs)) {
-      const [group, topic] = [state.group(groupName), state.topic(topicName)];
-      if (group === null || topic === null) continue;
-      // In a pulled queue, expired deliveries go only to pull consumers.
-      const isPulled = state.pulling.queues(groupName, topicName).has(queueId);
-      const { deliveries } = state.inFlightOf(groupName, topicName, queueId);
-      for (const inFlight of deliveries.dueUntil(untilMs)) {
-        if (isPulled && inFlight.invisibleUntilMs <= nowMs) continue;
-        yield { group, topic, queueId, inFlight };
-      }
+    for (const queue of state.queuesDue(untilMs)) {
+      const { queueId } = queue;
+      const isPulled = () => state.pulling.queues(queue.group, queue.topic).has(queueId);
+      const deliveries = () => state.inFlightOf(queue.group, queue.topic, queueId).deliveries;
+      let from: DuePlace | null = null;
+      do {
+        const page = deliveries().duePage(untilMs, from, STEPS.movesMax);
+        for (const { queueOffset } of page.deliveries) {
+          const [group, topic] = [state.group(queue.group), state.topic(queue.topic)];
+          const inFlight = deliveries().at(queueOffset);
+          if (group === null || topic === null || inFlight === null) continue;
+          if (inFlight.invisibleUntilMs > untilMs) continue;
+          if (skipsPulled && isPulled()) break;
+          yield { group, topic, queueId, inFlight };
+        }
+        from = page.next;
+      } while (from !== null && !(skipsPulled && isPulled()));
     }
-  }
-
-  #inFlightMessages(): Generator<InFlightMessage> {
-    return this.#messagesDue(Number.NEGATIVE_INFINITY, Number.MAX_SAFE_INTEGER);
   }
 }
 

@@ -124,7 +124,9 @@ export class LostAnswers {
     if (known?.term === term && known.byName.size <= known.countMax) return known;
     const byName = new Map<string, { deliveries: DeliveryName[]; wasRepeated: boolean }>();
     const { group } = request;
+    let readCount = 0;
     for (const { queueId, inFlight } of allInFlight(replica.state, group, topic)) {
+      readCount++;
       if (!isAnswer(inFlight)) continue;
       const { queueOffset, deliveryId } = inFlight;
       const delivery = { group, topic: topic.topic, queueId, queueOffset, deliveryId };
@@ -133,7 +135,8 @@ export class LostAnswers {
         byName.set(nameOf(inFlight), { deliveries: [delivery], wasRepeated: false });
       } else attempt.deliveries.push(delivery);
     }
-    const countMax = 2 * byName.size + LOST_ANSWERS.attemptsMin;
+    // The polls until the next rebuild share its cost.
+    const countMax = byName.size + readCount + LOST_ANSWERS.attemptsMin;
     const attempts = { term, byName, countMax };
     this.#attempts.set(lane, attempts);
     return attempts;

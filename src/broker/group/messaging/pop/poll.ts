@@ -3,7 +3,8 @@
  * with an error.
  *
  * An empty answer means that the queues were checked: even a poll with no waiting time is planned once, and the timeout
- * is deferred while a delivery to it is in progress.
+ * is deferred while a delivery to it is in progress. A poll that still waits for the broker's own work at `lateMs`, such as
+ * the scan of a filter, ends empty before its caller gives up.
  */
 import type { QueueOffset } from '../../../../base/units.ts';
 import type { Clock, Timer } from '../../../../io/clock.ts';
@@ -22,6 +23,8 @@ export interface PollOptions {
   /** The end of the log before the poll was made. The filter skips no later message (`STOPPED`). */
   readonly skipEnd: number;
   readonly waitMs: number;
+  /** Not below `waitMs`. It does not apply to the broker's own poll. */
+  readonly lateMs: number;
   /** The broker's own poll, which only moves the consumer group on. It is planned during a pause too. */
   readonly isOwn: boolean;
   readonly clock: Clock;
@@ -55,7 +58,7 @@ export class Poll {
   /** See `nameOf`. */
   readonly name: string;
   readonly #options: PollOptions;
-  readonly #timer: Timer | null;
+  #timer: Timer | null = null;
   readonly #onAbort = () => this.deliver([]);
   /** Expired deliveries that were read and found not to match this poll. */
   readonly #passedOver = new Set<string>();
@@ -67,6 +70,9 @@ export class Poll {
   /** The last plan ended at a message that the poll must not skip. */
   #isStopped = false;
   #isWaitOver: boolean;
+  #isLate = false;
+  /** The running round has found something for it. */
+  #isInRound = false;
 
   constructor(options: PollOptions) {
     this.request = options.request;
@@ -75,12 +81,13 @@ export class Poll {
     this.#options = options;
     this.#countMax = options.request.batchSize;
     this.#isWaitOver = options.waitMs <= 0;
-    this.#timer = this.#isWaitOver
-      ? null
-      : options.clock.setTimer(options.waitMs, () => {
-          this.#isWaitOver = true;
-          this.#endIfOver();
-        });
+    if (this.#isWaitOver) this.#awaitLate();
+    else
+      this.#timer = options.clock.setTimer(options.waitMs, () => {
+        this.#isWaitOver = true;
+        this.#endIfOver();
+        if (!this.#settled) this.#awaitLate();
+      });
     options.signal.addEventListener('abort', this.#onAbort, { once: true });
   }
 
@@ -130,8 +137,15 @@ export class Poll {
 
   /** Called when a plan delivers messages to this poll, or skips some for its filter. */
   onFound(): void {
+    this.#isInRound = true;
     this.#isEmptyHanded = false;
     this.#isStopped = false;
+  }
+
+  /** Follows `onFound`. */
+  onRoundOver(): void {
+    this.#isInRound = false;
+    this.#endIfOver();
   }
 
   onNothingFound(why: 'empty' | 'stopped' = 'empty'): void {
@@ -149,8 +163,18 @@ export class Poll {
     this.#end(() => this.#options.reject(error));
   }
 
+  #awaitLate(): void {
+    const { clock, isOwn, lateMs, waitMs } = this.#options;
+    if (isOwn) return;
+    this.#timer = clock.setTimer(lateMs - waitMs, () => {
+      this.#isLate = true;
+      this.#endIfOver();
+    });
+  }
+
   #endIfOver(): void {
-    if (this.#isWaitOver && this.#isEmptyHanded) this.deliver([]);
+    if (!this.#isWaitOver) return;
+    if (this.#isEmptyHanded || (this.#isLate && !this.#isInRound)) this.deliver([]);
   }
 
   #end(answer: () => void): void {

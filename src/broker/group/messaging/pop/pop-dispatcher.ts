@@ -1,66 +1,51 @@
 /**
- * Delivers one topic to one consumer group. Polls wait here; a round plans for all of them at once, proposes the
+ * Delivers one topic to one consumer group. Polls wait here; a round plans for many of them at once, proposes the
  * decisions together, and answers when they are applied.
  *
  * Invariants:
  * - One round runs at a time, so two polls never get the same message.
+ * - The work of a round is bounded (`STEPS`), however many polls wait and however many deliveries have expired.
  * - A message is handed out only after its delivery is applied, and only if apply accepted it.
  * - A poll that is cancelled before the proposal costs nothing; after it, its messages become visible again at once, and lose no attempt.
  */
 
 import { assert } from '../../../../base/assert.ts';
+import type { LruCache } from '../../../../base/lru-cache.ts';
 import type { QueueOffset, Term } from '../../../../base/units.ts';
 import type { Timer } from '../../../../io/clock.ts';
-import { addresseeOf } from '../../../../protocol/message/addressee.ts';
 import type { GroupConfig, TopicConfig } from '../../../../store/state/derived-state.ts';
-import { isLeft } from '../../../../store/state/tables/consumers/deliveries.ts';
-import type { DeliveredMessage } from '../../../common/broker-api.ts';
 import { isExpected } from '../../../common/leadership-lost.ts';
-import { MEMBER_FILTERS, SUSPECTS } from '../../../common/limits/consume.ts';
-import { EXPANDING } from '../../../common/limits/messages.ts';
+import { MEMBER_FILTERS, STEPS, SUSPECTS } from '../../../common/limits/consume.ts';
 import { PULL_LIMITS } from '../../../common/limits/pull.ts';
 import { deadLetterTopicOf } from '../../../common/names.ts';
-import { isForeign } from '../../../common/readable-bodies.ts';
+import { Slices } from '../../../common/slices.ts';
 import type { Matcher } from '../../core/consume/matcher.ts';
 import { RecordScan, type UnreadMessage } from '../../core/consume/record-scan.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { type MessageKey, messageKey, type ReleaseLock } from '../../core/leader/message-locks.ts';
-import { commandRecord, type EncodedRecord } from '../../core/leader/proposer.ts';
-import type { DeliveryName } from '../../core/messages/in-flight.ts';
-import { handleOf } from '../../core/messages/in-flight.ts';
-import { readMessages } from '../../core/messages/message-reader.ts';
-import { polledMessageOf } from '../../core/messages/shown-message.ts';
 import { groupNotFound, topicNotFound } from '../../core/metadata/metadata.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
 import type { QueueOwnership } from '../pull/queue-ownership.ts';
-import { type DeliveryPlan, passesGate } from './delivery-plan.ts';
-import type { LostAnswers } from './lost-answers.ts';
-import type { Closed, OrderGate } from './order-gate.ts';
-import { acceptedOf, type PlannedMessage, type PlannedPoll, queuesOf } from './planned-poll.ts';
-import { invisibleMsOf, type Poll, readerOf } from './poll.ts';
+import type { DeliveryPlan, PlanOptions } from './delivery-plan.ts';
+import { type DueWindow, FIRST_WINDOW } from './due-window.ts';
+import type { PlannedPoll } from './planned-poll.ts';
+import type { Poll } from './poll.ts';
+import { type Findings, noFindings, PollPass } from './poll-pass.ts';
 import { mayDeliver, type QueueSurvey, surveyQueues } from './queue-survey.ts';
-import { wasRewound } from './rewound-plans.ts';
+import { RoundDelivery, type RoundDeliveryOptions } from './round-delivery.ts';
 import { RoundPlanner } from './round-planner.ts';
-import { type StoppedPoll, StoppedPolls } from './stopped-polls.ts';
-import { isRationed, isTrial, type Suspects } from './suspects.ts';
-import { takeBack } from './take-back.ts';
-import type { Trials } from './trials.ts';
+import { StoppedPolls } from './stopped-polls.ts';
+import type { Suspects } from './suspects.ts';
 
-export interface PopDispatcherOptions {
-  readonly group: string;
-  readonly topic: string;
-  /** Names the consumer group and the topic. */
-  readonly lane: string;
+export interface PopDispatcherOptions extends RoundDeliveryOptions {
   readonly deadLetterMover: DeadLetterMover;
-  readonly lostAnswers: LostAnswers;
-  readonly orderGate: OrderGate;
   readonly matcherOf: (poll: Poll) => Matcher;
+  /** By lane. */
+  readonly windows: LruCache<string, DueWindow>;
   readonly suspects: Suspects;
-  readonly trials: Trials;
   readonly ownership: Pick<QueueOwnership, 'giveBackIfSilent'>;
   readonly lite: Pick<LiteTopics, 'orderKeysFor'>;
-  readonly nextDeliveryId: (term: Term, isClassic: boolean, crashCount: number) => string;
   /** Called when no poll waits any more. */
   readonly onIdle: () => void;
 }
@@ -68,6 +53,13 @@ export interface PopDispatcherOptions {
 /** What a round is about to do. */
 interface Decision {
   readonly term: Term;
+  readonly topic: TopicConfig;
+  readonly group: GroupConfig;
+  readonly survey: QueueSurvey;
+  readonly gateRetryInMs: number | null;
+  readonly findings: Findings;
+  /** See `PollPass.advance`. */
+  readonly pollCount: number;
   readonly planned: PlannedPoll[];
   /** Messages that the filters must read before the plans can go further. */
   readonly unread: UnreadMessage[];
@@ -77,35 +69,43 @@ export class PopDispatcher {
   readonly #context: GroupContext;
   readonly #options: PopDispatcherOptions;
   readonly #scan: RecordScan;
+  readonly #delivery: RoundDelivery;
   readonly #stopped: StoppedPolls;
   readonly #polls = new Set<Poll>();
   /** The latest poll of each attempt. A client that repeats an attempt has abandoned its earlier polls. */
   readonly #latestByName = new Map<string, Poll>();
+  /** The polls whose last plan, if any, did not come out empty. */
+  readonly #unchecked = new Set<Poll>();
+  /** The polls for which the running round has found something. */
+  readonly #found = new Set<Poll>();
   #running = false;
-  /** Something changed after the running round surveyed the queues. */
+  /** Something changed after the running pass began. */
   #dirty = false;
   #expiryTimer: Timer | null = null;
   #startQueue = 0;
-  /** The last plan left a poll waiting because of a suspect. */
+  /** The last pass left a poll waiting because of a suspect. */
   #isWithholding = false;
-  /** The last plan left a message for a member with another filter, which may go away. */
-  #isLeaving = false;
+  /** How often the wide window may still reach its end. By the second time, the polls have seen all since the last change. */
+  #lapsLeft = 0;
 
   constructor(context: GroupContext, options: PopDispatcherOptions) {
     this.#context = context;
     this.#options = options;
     this.#scan = new RecordScan(context.replica, context.clock);
+    this.#delivery = new RoundDelivery(context, options, (poll) => this.#latestOf(poll));
     this.#stopped = new StoppedPolls(context, options.topic);
   }
 
   add(poll: Poll): void {
     this.#polls.add(poll);
+    this.#unchecked.add(poll);
     if (poll.request.attemptId !== '') this.#latestByName.set(poll.name, poll);
     this.wake();
   }
 
   remove(poll: Poll): void {
     this.#polls.delete(poll);
+    this.#unchecked.delete(poll);
     if (this.#latestOf(poll) === poll) this.#latestByName.delete(poll.name);
     this.#endIfIdle();
   }
@@ -120,6 +120,11 @@ export class PopDispatcher {
 
   /** Called when there may be something to deliver. */
   wake(): void {
+    this.#lapsLeft = 2;
+    this.#passAgain();
+  }
+
+  #passAgain(): void {
     this.#dirty = true;
     // Failures become the answers of the polls; a rejection is a bug and ends the process.
     if (!this.#running && this.#polls.size > 0) void this.#run();
@@ -135,14 +140,24 @@ export class PopDispatcher {
 
   async #run(): Promise<void> {
     this.#running = true;
-    while (this.#dirty && this.#polls.size > 0) {
-      this.#dirty = false;
+    let pass: PollPass | null = null;
+    let slices: Slices | null = null;
+    while ((this.#dirty || pass !== null) && this.#polls.size > 0) {
+      if (slices?.isOver) await slices.pause();
+      slices ??= new Slices(this.#context.clock);
+      if (pass === null) this.#dirty = false;
+      pass ??= new PollPass(this.#polls);
       try {
-        await this.#round();
+        // A commit has let other work go on.
+        if (await this.#round(pass)) slices = null;
       } catch (error) {
         if (!isExpected(error)) throw error;
         this.failAll(error);
+        pass = null;
       }
+      if (pass?.isOver) pass = null;
+      for (const poll of this.#found) poll.onRoundOver();
+      this.#found.clear();
     }
     this.#running = false;
     this.#endIfIdle();
@@ -155,30 +170,40 @@ export class PopDispatcher {
     this.#options.onIdle();
   }
 
-  async #round(): Promise<void> {
+  /** @returns whether it had something to deliver or to skip */
+  async #round(pass: PollPass): Promise<boolean> {
     this.#scan.beginRound();
-    let decision = this.#decide();
+    let decision = this.#decide(pass);
     while (decision.unread.length > 0 && !this.#scan.isOver) {
       await this.#scan.read(decision.unread);
-      decision = this.#decide();
+      decision = this.#decide(pass);
     }
     // There was no await since the survey, so its redeliveries can still be locked.
-    const { term, planned, unread } = decision;
-    // The remaining polls get another round.
-    if (planned.length > 0 || unread.length > 0) this.#dirty = true;
-    if (planned.length === 0) return;
+    const { term, planned, findings, group, topic, survey } = decision;
+    const { deadLetterMover } = this.#options;
+    for (const { queueId, inFlight } of survey.exhausted) {
+      if (deadLetterMover.hasRoom)
+        deadLetterMover.moveInBackground({ group, topic, queueId, inFlight });
+    }
+    pass.advance(decision.pollCount, findings);
+    this.#isWithholding ||= findings.isWithholding;
+    if (pass.isOver) this.#endPass(pass.findings, decision);
+    if (planned.length === 0) return false;
     this.#startQueue += planned.length;
     const releases = this.#lockRedeliveries(planned);
     try {
-      await this.#deliver(term, planned);
+      // The next round plans for the polls that are left out, from the same queue on.
+      await this.#delivery.deliver(term, planned, (count) => {
+        this.#startQueue -= count;
+      });
     } finally {
       for (const release of releases) release();
     }
+    return true;
   }
 
-  #decide(): Decision {
-    const { proposer, replica } = this.#context;
-    const { deadLetterMover } = this.#options;
+  #decide(pass: PollPass): Decision {
+    const { locks, proposer, replica, time } = this.#context;
     const term = proposer.requireTerm();
     const topic = replica.state.topic(this.#options.topic);
     if (topic === null) throw topicNotFound(this.#options.topic);
@@ -186,101 +211,157 @@ export class PopDispatcher {
     if (group === null) throw groupNotFound(this.#options.group);
 
     const { ends, retryInMs } = this.#options.orderGate.check(group.group, topic.topic);
-    const survey = this.#survey(topic, group, ends);
-    for (const { queueId, inFlight } of survey.exhausted) {
-      deadLetterMover.moveInBackground({ group, topic, queueId, inFlight });
-    }
-    const { planned, stopped, unread } = this.#plan(survey, group);
-    const stoppedMs = this.#stopped.onRound(planned.length + unread.length === 0 ? stopped : null);
-    const pulledMs = this.#askForPulledQueues();
-    const recheckMs = survey.hasUndecided || this.#isWithholding ? SUSPECTS.recheckMs : Infinity;
-    const leftMs = this.#isLeaving ? MEMBER_FILTERS.tellPeriodMs : Infinity;
-    this.#armTimer(
-      survey.nextExpiryMs,
-      Math.min(retryInMs ?? Infinity, recheckMs, stoppedMs, pulledMs, leftMs),
+    const window = this.#window;
+    const { polls, wantedCount } = pass.next(window.isWide ? STEPS.widePollsMax : STEPS.pollsMax);
+    const survey = surveyQueues({
+      state: replica.state,
+      topic,
+      group,
+      window,
+      wantedCount,
+      startQueue: this.#startQueue,
+      orderedEnds: ends,
+      nowMs: time.nowMs(),
+      isDeadLetterTopic: topic.topic === deadLetterTopicOf(group),
+      suspects: this.#options.suspects,
+      isLocked: (queueId, at) => locks.isLocked(this.#keyOf(queueId, at)),
+    });
+    const plans = this.#plan(polls, survey, group);
+    return { term, topic, group, survey, gateRetryInMs: retryInMs, ...plans };
+  }
+
+  get #window(): DueWindow {
+    return this.#options.windows.get(this.#options.lane) ?? FIRST_WINDOW;
+  }
+
+  /** Decides when the next pass begins, if nothing changes. */
+  #endPass(findings: Findings, { survey, gateRetryInMs }: Decision): void {
+    const { clock, time } = this.#context;
+    if (findings.isBusy) this.#dirty = true;
+    this.#isWithholding = findings.isWithholding;
+    const awaitsMover = survey.exhausted.length > 0 && !this.#options.deadLetterMover.hasRoom;
+    const isStuck = survey.hasUndecided || findings.isWithholding || awaitsMover;
+    const wakeInMs = Math.min(
+      (survey.nextExpiryMs ?? Infinity) - time.nowMs(),
+      gateRetryInMs ?? Infinity,
+      isStuck ? SUSPECTS.recheckMs : Infinity,
+      findings.isLeaving ? MEMBER_FILTERS.tellPeriodMs : Infinity,
+      this.#stopped.onRound(findings.isBusy ? null : findings.stopped),
+      this.#askForPulledQueues(),
     );
-    return { term, planned, unread };
+    const lookInMs =
+      this.#moveWindow(findings, survey) && !awaitsMover ? STEPS.duePauseMs : Infinity;
+    const inMs = Math.min(wakeInMs, lookInMs);
+    const onTime = () => (wakeInMs <= lookInMs ? this.wake() : this.#passAgain());
+    this.#expiryTimer?.cancel();
+    this.#expiryTimer = inMs === Infinity ? null : clock.setTimer(Math.max(1, inMs), onTime);
+  }
+
+  /** @returns whether the polls have yet to look through the next window */
+  #moveWindow({ hasRoom, isFilled }: Findings, survey: QueueSurvey): boolean {
+    const { lane, windows } = this.#options;
+    const { isWide, place } = this.#window;
+    if (!survey.hasBacklog) {
+      windows.delete(lane);
+      return false;
+    }
+    const isMoving = isWide && hasRoom && !isFilled;
+    const next = isMoving ? (survey.nextPlace ?? FIRST_WINDOW.place) : place;
+    windows.set(lane, { isWide: hasRoom, place: next });
+    if (hasRoom && !isWide) this.#dirty = true;
+    if (isMoving && survey.nextPlace === null) this.#lapsLeft--;
+    return isMoving && this.#lapsLeft > 0 && survey.views.some(({ isCut }) => isCut);
   }
 
   /** Pull members may leave while the polls wait. @returns the time until the next round */
   #askForPulledQueues(): number {
     const { group, topic, ownership } = this.#options;
     if (this.#context.state.pulling.queues(group, topic).size === 0) return Infinity;
-    if ([...this.#polls].some(({ isOwn }) => !isOwn)) ownership.giveBackIfSilent(group, topic);
+    for (const { isOwn } of this.#polls) {
+      if (isOwn) continue;
+      ownership.giveBackIfSilent(group, topic);
+      break;
+    }
     return PULL_LIMITS.recheckMs;
   }
 
-  #survey(topic: TopicConfig, group: GroupConfig, orderedEnds: Closed['ends']): QueueSurvey {
-    const { replica, time, locks } = this.#context;
-    return surveyQueues({
-      state: replica.state,
-      topic,
-      group,
-      orderedEnds,
-      nowMs: time.nowMs(),
-      isDeadLetterTopic: topic.topic === deadLetterTopicOf(group),
-      suspects: this.#options.suspects,
-      isLocked: (queueId, at) => locks.isLocked(this.#keyOf(queueId, at)),
-    });
-  }
-
-  #plan(
-    survey: QueueSurvey,
-    group: GroupConfig,
-  ): Omit<Decision, 'term'> & { stopped: StoppedPoll | null } {
-    const { replica } = this.#context;
+  #plan(polls: readonly Poll[], survey: QueueSurvey, group: GroupConfig) {
     const planned: PlannedPoll[] = [];
     const unread: UnreadMessage[] = [];
-    let stopped: StoppedPoll | null = null;
-    this.#isLeaving = false;
+    const findings = noFindings();
     const round = new RoundPlanner(this.#context, this.#options, group, survey.views);
-    for (const poll of [...this.#polls]) {
+    // An empty answer has to wait for the wide window.
+    const mayEnd = !survey.hasBacklog || this.#window.isWide;
+    const found = new Set<Poll>();
+    let [pollCount, sizeBytes, passedCount] = [0, 0, 0];
+    for (const poll of polls) {
+      if (sizeBytes >= STEPS.sizeBytesMax || passedCount >= STEPS.passedMax) break;
+      if (!survey.views.some(mayDeliver)) break;
+      pollCount++;
       if (poll.isGone) continue;
-      if (!survey.views.some(mayDeliver) || this.#latestOf(poll) !== poll || this.#isPaused(poll)) {
-        poll.onNothingFound();
+      if (this.#latestOf(poll) !== poll || this.#delivery.isPaused(poll)) {
+        this.#onNothingFound(poll);
         continue;
       }
       const matcher = this.#options.matcherOf(poll);
-      const plan = round.plan(poll, {
-        state: replica.state,
-        topic: this.#options.topic,
-        priorityQueues: replica.state.topic(this.#options.topic)?.priorityQueues ?? [],
-        matcher,
-        skipEnd: poll.skipEnd,
-        lookAhead: this.#scan.lookAhead,
-        countMax: poll.countMax,
-        isInQueueOrder: poll.request.isInQueueOrder === true,
-        only: this.#options.lite.orderKeysFor(poll.request),
-        startQueue: this.#startQueue + planned.length,
-        isPassedOver: (queueId, queueOffset) => poll.hasPassedOver(queueId, queueOffset),
-      });
-      if (plan !== null) this.#noteClaims(plan);
+      const plan = round.plan(poll, this.#planOptions(poll, matcher, planned.length));
+      if (plan !== null && this.#noteClaims(plan)) findings.isLeaving = true;
+      const isFilled = plan?.picks.filter(({ again }) => again !== null).length === poll.countMax;
+      findings.isFilled ||= isFilled;
+      findings.hasRoom ||= !isFilled;
       if (plan === null || (plan.nextOffsets.size === 0 && plan.unread.length === 0)) {
         const views = plan?.stoppedIn ?? [];
-        if (views.length > 0) stopped ??= { poll, views };
+        if (views.length > 0) findings.stopped ??= { poll, views };
         const isStopped = views.length > 0 && this.#stopped.isWorthRepeating({ poll, views });
-        poll.onNothingFound(isStopped ? 'stopped' : 'empty');
+        if (mayEnd) this.#onNothingFound(poll, isStopped ? 'stopped' : 'empty');
         continue;
       }
       for (const unit of plan.unread) unread.push({ matcher, unit });
+      for (const set of [found, this.#found, this.#unchecked]) set.add(poll);
       poll.onFound();
       if (plan.nextOffsets.size > 0) planned.push({ poll, plan, messages: [], queues: [] });
+      sizeBytes += plan.sizeBytes;
+      passedCount += plan.unread.length;
+      for (const count of plan.passedCounts.values()) passedCount += count;
     }
-    this.#isWithholding = round.isWithholding;
-    return { planned, stopped, unread };
+    findings.isWithholding = round.isWithholding;
+    findings.isBusy = found.size > 0;
+    if (survey.views.some(mayDeliver)) return { planned, unread, findings, pollCount };
+    // The polls that were empty before need not be visited, however many they are.
+    for (const poll of this.#unchecked) if (!found.has(poll)) this.#onNothingFound(poll);
+    return { planned, unread, findings, pollCount: Infinity };
   }
 
-  /** A member that pulls gets such a message only if it takes over. */
-  #noteClaims({ claims }: DeliveryPlan): void {
+  #planOptions(poll: Poll, matcher: Matcher, plannedCount: number): PlanOptions {
+    const { state } = this.#context;
+    const { lite, topic } = this.#options;
+    return {
+      state,
+      topic,
+      priorityQueues: state.topic(topic)?.priorityQueues ?? [],
+      matcher,
+      skipEnd: poll.skipEnd,
+      lookAhead: this.#scan.lookAhead,
+      countMax: poll.countMax,
+      isInQueueOrder: poll.request.isInQueueOrder === true,
+      only: lite.orderKeysFor(poll.request),
+      startQueue: this.#startQueue + plannedCount,
+      isPassedOver: (queueId, queueOffset) => poll.hasPassedOver(queueId, queueOffset),
+    };
+  }
+
+  #onNothingFound(poll: Poll, why: 'empty' | 'stopped' = 'empty'): void {
+    if (why === 'empty') this.#unchecked.delete(poll);
+    else this.#unchecked.add(poll);
+    poll.onNothingFound(why);
+  }
+
+  /** A member that pulls gets such a message only if it takes over. @returns whether there is one */
+  #noteClaims({ claims }: DeliveryPlan): boolean {
     const { group, topic } = this.#options;
-    for (const [queueId, { claim, queueOffset }] of claims) {
+    for (const [queueId, { claim, queueOffset }] of claims)
       this.#context.takeovers.stopped({ group, topic, queueId }, queueOffset, claim);
-      this.#isLeaving = true;
-    }
-  }
-
-  #isPaused(poll: Poll): boolean {
-    return !poll.isOwn && this.#context.state.group(this.#options.group)?.isPaused === true;
+    return claims.size > 0;
   }
 
   #lockRedeliveries(planned: readonly PlannedPoll[]): ReleaseLock[] {
@@ -292,170 +373,6 @@ export class PopDispatcher {
       releases.push(release);
     }
     return releases;
-  }
-
-  async #deliver(term: Term, all: readonly PlannedPoll[]): Promise<void> {
-    const { clock, positions, proposer, replica, time } = this.#context;
-    const lateAtMs = clock.monotonicMs() + EXPANDING.answerMsMax;
-    const topicNumber = replica.state.topicNumber(this.#options.topic);
-    const planned: PlannedPoll[] = [];
-    for (const each of all) {
-      each.messages = await this.#read(term, each);
-      const reader = readerOf(each.poll.request);
-      const hasForeign = each.messages.some(({ message }) => isForeign(message, reader));
-      if (hasForeign && !(await this.#expand(each))) break;
-      each.queues = queuesOf(each);
-      planned.push(each);
-      if (hasForeign && clock.monotonicMs() >= lateAtMs) break;
-    }
-    // The next round plans for the other polls, from the same queue on.
-    this.#startQueue -= all.length - planned.length;
-    // Later plans build on the offsets of earlier ones, so if one plan is dropped, all are made again.
-    const isDropped = planned.some(({ poll }) => poll.isGone || this.#isPaused(poll));
-    if (isDropped || this.#hasGateClosed(planned)) return;
-    // A redelivery also names the next offset. Applied after a reset, it would undo the reset and skip those messages.
-    const moving = positions.pending(this.#options);
-    if (moving !== null) return moving;
-    if (wasRewound(replica.state, this.#options, planned)) return;
-    const atMs = time.nowMs();
-    const changing = planned.filter(({ queues }) => queues.length > 0);
-    if (changing.length === 0) return;
-    const results = await proposer.propose(
-      term,
-      changing.map((each) => this.#record(each, atMs)),
-    );
-    // The offsets that clients see are deleted with the topic.
-    if (replica.state.topicNumber(this.#options.topic) !== topicNumber) return;
-    for (const [at, each] of changing.entries()) {
-      const result = results[at];
-      assert(result?.kind === 'delivered', 'a delivery has its own result');
-      this.#answer(term, each.poll, acceptedOf(each, result.accepted));
-    }
-  }
-
-  /** A reset can withdraw a release while the messages are read, and leave the offset here as it was. */
-  #hasGateClosed(planned: readonly PlannedPoll[]): boolean {
-    const { group, orderGate, topic } = this.#options;
-    const { ends } = orderGate.check(group, topic);
-    if (ends.size === 0) return false;
-    return planned.some(({ plan, poll }) =>
-      passesGate(plan, ends, poll.request.isInQueueOrder === true),
-    );
-  }
-
-  /** Drops planned messages whose tag matched only by its hash, or that retention has removed. */
-  async #read(term: Term, { poll, plan }: PlannedPoll): Promise<readonly PlannedMessage[]> {
-    const messages: PlannedMessage[] = [];
-    const units = plan.picks.map(({ unit }) => unit);
-    const stored = await readMessages(this.#context.replica, units);
-    const ids: string[][] = [];
-    for (const [at, pick] of plan.picks.entries()) {
-      const message = stored[at] ?? null;
-      if (message === null || !poll.matcher.matches(message)) {
-        // A new message counts as consumed; a redelivery is left for other polls.
-        if (pick.again !== null) poll.passOver(pick.queueId, pick.queueOffset);
-        continue;
-      }
-      const crashCount = pick.again?.crashCount ?? 0;
-      ids[crashCount] ??= [];
-      const idsByQueue = ids[crashCount];
-      const deliveryId =
-        idsByQueue[pick.queueId] ??
-        this.#options.nextDeliveryId(term, poll.request.isClassic === true, crashCount);
-      idsByQueue[pick.queueId] = deliveryId;
-      const isRetry = pick.again === null && addresseeOf(message) !== null;
-      const counted = isRetry ? { ...pick, attempt: message.reconsumeTimes + 1 } : pick;
-      messages.push({ pick: counted, message, deliveryId });
-    }
-    return messages;
-  }
-
-  /** @returns false if the messages do not fit in one answer: the poll needs a smaller plan */
-  async #expand(each: PlannedPoll): Promise<boolean> {
-    const { messages, plan, poll } = each;
-    const stored = messages.map(({ message }) => message);
-    const fitting =
-      poll.expandedBefore(stored) ??
-      (await this.#context.bodies.fit(stored, readerOf(poll.request)));
-    const firstLeft = messages[fitting.length];
-    if (firstLeft !== undefined) {
-      poll.shrink(plan.picks.indexOf(firstLeft.pick), fitting);
-      return false;
-    }
-    each.messages = messages.map((planned, at) => ({ ...planned, message: fitting[at]! })); // all fit
-    return true;
-  }
-
-  #record({ poll, queues }: PlannedPoll, atMs: number): EncodedRecord {
-    const { group, topic } = this.#options;
-    const { clientId, attemptId, autoRenew } = poll.request;
-    return commandRecord({
-      kind: 'deliver',
-      group,
-      topic,
-      clientId,
-      autoRenew,
-      attemptId,
-      atMs,
-      invisibleUntilMs: atMs + invisibleMsOf(poll.request),
-      queues,
-      relay: '',
-    });
-  }
-
-  #answer(term: Term, poll: Poll, given: readonly PlannedMessage[]): void {
-    if (given.length === 0) return;
-    // The client may have repeated the attempt while the delivery was being proposed.
-    const latest = this.#latestOf(poll);
-    if (latest.isGone) {
-      takeBack(
-        this.#context,
-        term,
-        given.map((each) => this.#nameOf(each)),
-      );
-      return;
-    }
-    this.#options.lostAnswers.given(
-      poll.request,
-      given.map((each) => this.#nameOf(each)),
-    );
-    const { clock, counters } = this.#context;
-    const { group, lane, topic, trials } = this.#options;
-    const { clientId } = poll.request;
-    const suspect = given.find(({ pick }) => pick.again !== null && isTrial(pick.again));
-    trials.onGiven(clientId, lane, suspect === undefined ? null : this.#nameOf(suspect));
-    if (given.some(({ pick }) => pick.again !== null && isRationed(pick.again)))
-      trials.noteRation(clientId, lane);
-    counters.received += given.length;
-    const sizeBytes = given.reduce((sum, { pick }) => sum + pick.unit.sizeBytes, 0);
-    counters.traffic.deliver(group, topic, given.length, sizeBytes, clock.monotonicMs());
-    counters.redelivered += given.filter(
-      ({ pick: { again } }) => again !== null && !isLeft(again.expired),
-    ).length;
-    latest.deliver(given.map((each) => this.#delivered(poll, each)));
-  }
-
-  #delivered(poll: Poll, each: PlannedMessage): DeliveredMessage {
-    const handle = handleOf(this.#context.state, this.#nameOf(each));
-    const delivery = {
-      attempt: each.pick.attempt,
-      handle,
-      invisibleMs: invisibleMsOf(poll.request),
-    };
-    return polledMessageOf(this.#context.state, each.message, delivery, poll.request);
-  }
-
-  #nameOf({ pick, deliveryId }: PlannedMessage): DeliveryName {
-    const { group, topic } = this.#options;
-    return { group, topic, queueId: pick.queueId, queueOffset: pick.queueOffset, deliveryId };
-  }
-
-  #armTimer(nextExpiryMs: number | null, retryInMs: number): void {
-    const { clock, time } = this.#context;
-    this.#expiryTimer?.cancel();
-    const inMs = Math.min((nextExpiryMs ?? Infinity) - time.nowMs(), retryInMs);
-    this.#expiryTimer =
-      inMs === Infinity ? null : clock.setTimer(Math.max(1, inMs), () => this.wake());
   }
 
   #keyOf(queueId: number, queueOffset: QueueOffset): MessageKey {

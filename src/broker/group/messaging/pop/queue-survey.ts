@@ -1,12 +1,9 @@
 /** Scans the queues of a topic once per round, for what they can deliver to a consumer group. */
 
 import { QueueOffset } from '../../../../base/units.ts';
-import type {
-  DerivedState,
-  GroupConfig,
-  InFlight,
-  TopicConfig,
-} from '../../../../store/state/derived-state.ts';
+import type { DerivedState, GroupConfig, InFlight } from '../../../../store/state/derived-state.ts';
+import { MEMBER_FILTERS } from '../../../common/limits/consume.ts';
+import { type DueQueue, dueInWindow, type SeenDue, type WindowOptions } from './due-window.ts';
 import { RoundOrder } from './round-order.ts';
 import type { Redelivery, Suspects } from './suspects.ts';
 
@@ -19,20 +16,24 @@ export interface QueueView {
   readonly end: QueueOffset;
   /** From this offset on, ordered messages wait for earlier spans in other broker groups (order-gate.ts). */
   readonly orderedEnd: number;
-  /** Expired deliveries with attempts left, ascending; shrinks as polls take them. */
+  /** The expired deliveries in the window (due-window.ts) that have attempts left, ascending; shrinks as polls take them. */
   due: Redelivery[];
-  /** Unacknowledged deliveries that are not in `due`; grows as polls take messages. */
-  busyCount: number;
+  /** More have expired than the window has. */
+  readonly isCut: boolean;
+  /** Whether an unacknowledged delivery is invisible, or cannot be repeated now; set as polls take messages. */
+  isBusy: boolean;
+  /** The expired deliveries when the round began, counted up to `MEMBER_FILTERS.leftMax`. */
+  dueCount(): number;
   readonly order: RoundOrder;
-  /** Whether messages may be waiting for their message group. */
+  /** Whether messages that have waited for their message group may be ready. */
   hasWaiting: boolean;
 }
 
-export function mayDeliver({ due, nextOffset, end, hasWaiting }: QueueView): boolean {
-  return due.length > 0 || nextOffset < end || hasWaiting;
+export function mayDeliver({ due, isCut, nextOffset, end, hasWaiting }: QueueView): boolean {
+  return due.length > 0 || isCut || nextOffset < end || hasWaiting;
 }
 
-export interface QueueSurvey {
+export interface QueueSurvey extends Omit<SeenDue, 'queues'> {
   /** Omits the queues that have nothing to deliver. */
   readonly views: readonly QueueView[];
   /** Expired deliveries without attempts left; they become dead letters. */
@@ -43,12 +44,10 @@ export interface QueueSurvey {
   readonly hasUndecided: boolean;
 }
 
-export interface SurveyOptions {
+export interface SurveyOptions extends WindowOptions {
   readonly state: DerivedState;
-  readonly topic: TopicConfig;
   readonly group: GroupConfig;
   readonly orderedEnds: ReadonlyMap<number, number>;
-  readonly nowMs: number;
   readonly isDeadLetterTopic: boolean;
   readonly suspects: Pick<Suspects, 'judge'>;
   /** Another decision about the message is in progress. */
@@ -62,12 +61,20 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
   let nextExpiryMs: number | null = null;
   let hasUndecided = false;
   const pulled = state.pulling.queues(group.group, topic.topic);
+  const queues: DueQueue[] = [];
   for (let queueId = 0; queueId < topic.queueCount; queueId++) {
-    if (pulled.has(queueId)) continue;
+    if (!pulled.has(queueId))
+      queues.push({ queueId, progress: state.inFlightOf(group.group, topic.topic, queueId) });
+  }
+  const expired = queues.filter(
+    ({ progress }) => (progress.deliveries.firstDueMs ?? Infinity) <= nowMs,
+  );
+  const { queues: seen, hasBacklog, nextPlace } = dueInWindow(expired, options);
+  for (const { queueId, progress } of queues) {
     const range = state.queueRange(topic.topic, queueId);
-    const progress = state.inFlightOf(group.group, topic.topic, queueId);
+    const { deliveries, isCut } = seen.get(queueId) ?? NONE_DUE;
     const due: Redelivery[] = [];
-    for (const inFlight of progress.deliveries.dueUntil(nowMs)) {
+    for (const inFlight of deliveries) {
       if (options.isLocked(queueId, inFlight.queueOffset)) continue;
       const next = options.suspects.judge({ group, topic, queueId, inFlight }, nowMs);
       if (next === null) hasUndecided = true;
@@ -80,17 +87,30 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
     if (nextMs !== null) nextExpiryMs = Math.min(nextExpiryMs ?? Infinity, nextMs);
     // Retention may have removed messages that the group never read.
     const nextOffset = QueueOffset(Math.max(progress.nextOffset, range.min));
-    const hasWaiting = progress.order.waitingCount > 0;
-    if (due.length === 0 && nextOffset >= range.next && !hasWaiting) continue;
-    const order = new RoundOrder(state, topic.topic, queueId, progress.order, (at) => {
-      return (progress.deliveries.at(at)?.invisibleUntilMs ?? 0) > nowMs;
+    const hasWaiting = progress.order.ready.length > 0;
+    if (due.length === 0 && nextOffset >= range.next && !hasWaiting && !isCut) continue;
+    let count = isCut ? null : due.length;
+    const dueCount = () => {
+      count ??= progress.deliveries.duePage(nowMs, null, MEMBER_FILTERS.leftMax).deliveries.length;
+      return count;
+    };
+    views.push({
+      queueId,
+      nextOffset,
+      end: range.next,
+      orderedEnd: options.orderedEnds.get(queueId) ?? Infinity,
+      due,
+      isCut,
+      isBusy: nextMs !== null || due.length < deliveries.length,
+      dueCount,
+      order: new RoundOrder(state, topic.topic, queueId, progress, nowMs),
+      hasWaiting,
     });
-    const busyCount = progress.deliveries.length - due.length;
-    const ends = { end: range.next, orderedEnd: options.orderedEnds.get(queueId) ?? Infinity };
-    views.push({ queueId, nextOffset, ...ends, due, busyCount, order, hasWaiting });
   }
-  return { views, exhausted, nextExpiryMs, hasUndecided };
+  return { views, exhausted, nextExpiryMs, hasUndecided, hasBacklog, nextPlace };
 }
+
+const NONE_DUE = { deliveries: [], isCut: false } as const;
 
 /** A message in the consumer group's own dead-letter topic has nowhere to go, so it is retried for ever. */
 export function isExhausted(

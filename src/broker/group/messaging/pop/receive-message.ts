@@ -5,6 +5,7 @@
  */
 
 import { crc32 } from '../../../../base/crc32.ts';
+import { LruCache } from '../../../../base/lru-cache.ts';
 import type { Term } from '../../../../base/units.ts';
 import { incarnationOf } from '../../../../raft/incarnation.ts';
 import type { TopicConfig } from '../../../../store/state/derived-state.ts';
@@ -14,11 +15,12 @@ import {
   restorePoints,
 } from '../../../../store/state/features/consumers/restore-points.ts';
 import { BrokerError, type ReceiveRequest } from '../../../common/broker-api.ts';
-import { LEADER_SHARES, CONSUME_LIMITS as LIMITS } from '../../../common/limits/consume.ts';
+import { LEADER_SHARES, CONSUME_LIMITS as LIMITS, STEPS } from '../../../common/limits/consume.ts';
 import { NAME_LIMITS } from '../../../common/limits/metadata.ts';
 import { knownEndIn, logEndOf } from '../../../common/log-ends.ts';
 import { checkGroupName, checkTopicName, liteHomeOf, quoted } from '../../../common/names.ts';
 import { deliveryMarkAt, issuerSuffixOf, withCrashCount } from '../../../common/receipt-handle.ts';
+import { inSteps } from '../../../common/slices.ts';
 import { type Matcher, Matchers } from '../../core/consume/matcher.ts';
 import { SharingMatchers } from '../../core/consume/sharing-matcher.ts';
 import { WaitingRoom } from '../../core/consume/waiting-room.ts';
@@ -29,6 +31,7 @@ import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
 import type { QueueOwnership } from '../pull/queue-ownership.ts';
 import type { UnreadRetries } from '../pull/unread-retries.ts';
+import type { DueWindow } from './due-window.ts';
 import { LostAnswers } from './lost-answers.ts';
 import { OrderGate } from './order-gate.ts';
 import { Poll, type PollOptions, type Received } from './poll.ts';
@@ -59,6 +62,8 @@ export class ReceiveMessage {
   readonly #options: ReceiveMessageOptions;
   /** Dispatchers by topic, then by consumer group. */
   readonly #dispatchers = new Map<string, Map<string, PopDispatcher>>();
+  /** By lane. A window outlives its dispatcher, which a poll without a waiting time does not keep. */
+  readonly #windows = new LruCache<string, DueWindow>(STEPS.windowsMax);
   readonly #lostAnswers: LostAnswers;
   readonly #orderGate: OrderGate;
   readonly #issuerSuffix: string;
@@ -169,7 +174,11 @@ export class ReceiveMessage {
   }
 
   wakeTopic(topic: string): void {
-    for (const dispatcher of this.#dispatchers.get(topic)?.values() ?? []) dispatcher.wake();
+    const dispatchers = this.#dispatchers.get(topic);
+    if (dispatchers === undefined) return;
+    inSteps(this.#context.clock, [...dispatchers.values()], STEPS.wakesMax, (step) => {
+      for (const dispatcher of step) dispatcher.wake();
+    });
   }
 
   /** Ends the waiting polls of a topic that has lost its read permission. */
@@ -203,7 +212,8 @@ export class ReceiveMessage {
     { isOwn, matcher, skipEnd }: Pick<PollOptions, 'isOwn' | 'matcher' | 'skipEnd'>,
   ): Promise<Received> {
     if (signal.aborted) return Promise.resolve(NOTHING);
-    const waitMs = Math.min(request.waitMs, LIMITS.waitMsMax, remainingMs - LIMITS.answerMarginMs);
+    const leftMs = Math.max(0, Math.min(LIMITS.waitMsMax, remainingMs - LIMITS.answerMarginMs));
+    const waitMs = Math.max(0, Math.min(request.waitMs, leftMs));
     const leave = this.#waiting.enter(request);
     const dispatcher = this.#dispatcherOf(request);
     return new Promise((resolve, reject) => {
@@ -212,7 +222,9 @@ export class ReceiveMessage {
         matcher,
         skipEnd,
         isOwn,
-        waitMs: Math.max(0, waitMs),
+        waitMs,
+        // The other half is for the round that is running then.
+        lateMs: (waitMs + leftMs) / 2,
         clock: this.#context.clock,
         signal,
         resolve,
@@ -241,6 +253,7 @@ export class ReceiveMessage {
       group,
       topic,
       lane: `${group} ${topic}`,
+      windows: this.#windows,
       suspects: this.suspects,
       trials: this.trials,
       lostAnswers: this.#lostAnswers,

@@ -6,7 +6,10 @@
 import { advance, type QueueOffset } from '../../../../base/units.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
 import type { DerivedState, InFlight } from '../../../../store/state/derived-state.ts';
-import type { QueueOrderView } from '../../../../store/state/tables/consumers/queue-order.ts';
+import type {
+  InFlightMessages,
+  QueueOrderView,
+} from '../../../../store/state/tables/consumers/queue-order.ts';
 import type { WaitingMessages } from '../../../../store/state/tables/consumers/waiting-messages.ts';
 
 export class RoundOrder {
@@ -14,8 +17,8 @@ export class RoundOrder {
   readonly #topic: string;
   readonly #queueId: number;
   readonly #before: QueueOrderView;
-  /** Whether the message is in flight and has not expired. */
-  readonly #isInvisible: (queueOffset: QueueOffset) => boolean;
+  readonly #deliveries: InFlightMessages['deliveries'];
+  readonly #nowMs: number;
   /** Waiting messages by order key. */
   readonly #waiting = new Map<number, WaitingMessages>();
   readonly #taken = new Set<number>();
@@ -24,14 +27,15 @@ export class RoundOrder {
     state: Pick<DerivedState, 'nextInOrder'>,
     topic: string,
     queueId: number,
-    before: QueueOrderView,
-    isInvisible: (queueOffset: QueueOffset) => boolean,
+    { deliveries, order }: InFlightMessages,
+    nowMs: number,
   ) {
     this.#state = state;
     this.#topic = topic;
     this.#queueId = queueId;
-    this.#before = before;
-    this.#isInvisible = isInvisible;
+    this.#before = order;
+    this.#deliveries = deliveries;
+    this.#nowMs = nowMs;
   }
 
   /**
@@ -80,8 +84,19 @@ export class RoundOrder {
    */
   mayTakeAgain(orderKey: number, { queueOffset, attempt }: InFlight): boolean {
     if (orderKey === NO_ORDER) return true;
-    const [first, ...others] = this.#before.inFlight(orderKey);
-    return first === queueOffset && (attempt > 0 || !others.some(this.#isInvisible));
+    const offsets = this.#before.inFlight(orderKey);
+    return offsets[0] === queueOffset && (attempt > 0 || !this.#hasInvisible(offsets));
+  }
+
+  /** Walks the shorter list: a replay can make a message group long, and many consumers the queue's invisible deliveries. */
+  #hasInvisible(offsets: readonly QueueOffset[]): boolean {
+    let leftCount = offsets.length;
+    for (const { queueOffset } of this.#deliveries.invisibleAt(this.#nowMs)) {
+      if (this.#before.firstBeside(queueOffset) === offsets[0]) return true;
+      if (--leftCount === 0)
+        return offsets.some((at) => this.#deliveries.at(at)!.invisibleUntilMs > this.#nowMs); // it is in flight
+    }
+    return false;
   }
 
   take(orderKey: number): void {

@@ -2,7 +2,6 @@
 
 import type { GroupConfig } from '../../../../store/state/derived-state.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { allInFlight } from '../../core/messages/in-flight.ts';
 import { type DeliveryPlan, type PlanOptions, planDelivery, planTrial } from './delivery-plan.ts';
 import type { Poll } from './poll.ts';
 import type { QueueView } from './queue-survey.ts';
@@ -90,11 +89,13 @@ function heldCountsOf(
   { group }: GroupConfig,
 ): Map<string, number> {
   const counts = new Map<string, number>();
-  const [config, nowMs] = [state.topic(topic), time.nowMs()];
-  for (const { inFlight } of config === null ? [] : allInFlight(state, group, config)) {
-    const { clientId } = inFlight;
-    if (suspects.isHeldRation(inFlight, nowMs))
-      counts.set(clientId, (counts.get(clientId) ?? 0) + 1);
+  const nowMs = time.nowMs();
+  for (let queueId = 0; queueId < (state.topic(topic)?.queueCount ?? 0); queueId++) {
+    for (const inFlight of state.inFlightOf(group, topic, queueId).deliveries.suspectsAt(nowMs)) {
+      const { clientId } = inFlight;
+      if (suspects.isHeldRation(inFlight, nowMs))
+        counts.set(clientId, (counts.get(clientId) ?? 0) + 1);
+    }
   }
   return counts;
 }

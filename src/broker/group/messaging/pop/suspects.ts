@@ -100,12 +100,12 @@ export class Suspects {
     else this.#alone.delete(key);
   }
 
-  /** @param left all deliveries of a client that is gone */
-  noteGone(left: readonly InFlight[]): void {
+  /** @param left deliveries of a client that is gone, which has `leftCount` in all */
+  noteGone(left: readonly InFlight[], leftCount: number): void {
     const nowMs = this.#context.time.nowMs();
     for (const each of left) {
       if (this.#isOrphan(each) || this.#isOutlived(each, nowMs)) continue;
-      if (this.#isOnlyRemainder(each, () => left.length)) this.noteAlone(each, true);
+      if (this.#isOnlyRemainder(each, () => leftCount)) this.noteAlone(each, true);
       this.#orphans.set(deliveryKeyOf(each), true);
     }
   }
@@ -138,7 +138,7 @@ export class Suspects {
     if (this.#isOutlived({ ...doubt, invisibleUntilMs }, nowMs)) return false;
     return !this.#isOnlyRemainder(
       { ...doubt, queueOffset: latest.queueOffset },
-      () => 1 + this.#context.state.deliveriesTo(clientId).length,
+      () => 1 + this.#context.state.deliveriesTo(clientId, 1).length,
     );
   }
 
@@ -168,7 +168,7 @@ export class Suspects {
     }
     const isAlone =
       this.#alone.get(firstIdOf(deliveryKeyOf(expired))) === true ||
-      (!isOrphan && this.#isOnlyRemainder(expired, () => state.deliveriesTo(clientId).length));
+      (!isOrphan && this.#isOnlyRemainder(expired, () => state.deliveriesTo(clientId, 2).length));
     if (mayLive && !isAlone) return null;
     return {
       ...cleared,
@@ -204,7 +204,7 @@ export class Suspects {
     return this.#context.clients.silenceMsOf(clientId) <= nowMs - invisibleUntilMs;
   }
 
-  /** @param count the deliveries that the client has now; it reads all that is in flight */
+  /** @param count the deliveries that the client has now, counted to two */
   #isOnlyRemainder(delivery: PlacedDoubt, count: () => number): boolean {
     const remains = this.#remainsWith(delivery);
     // An earlier leader may have given the others to another client.

@@ -63,7 +63,7 @@ export class ForeignCopies implements LeaderTask {
     const { clock, replica, state } = this.#context;
     const { group, topic, queueId } = queue;
     const [topicNumber, key] = [state.topicNumber(topic), keyOf(state, queue)];
-    const { consumerOffset: from } = state.progress(group, topic, queueId);
+    const from = state.consumerOffset(group, topic, queueId);
     const end = Math.min(from + LIMITS.batchCountMax, passableEndOf(state, queue, from));
     const matcher = this.#matchers.of({ group, topic, filter: { tags: [] } });
     const units: QueueUnit[] = [];

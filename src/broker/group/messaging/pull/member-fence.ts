@@ -128,7 +128,7 @@ export function savesOffsets(state: DerivedState, { group, topic }: GroupQueue):
 
 function groupOffsetOf(state: DerivedState, queue: GroupQueue): LocalOffset | null {
   if (state.pulling.epoch(queue).raisedCount === 0 && !hasOffset(state, queue)) return null;
-  const { consumerOffset } = state.progress(queue.group, queue.topic, queue.queueId);
+  const consumerOffset = state.consumerOffset(queue.group, queue.topic, queue.queueId);
   return firstReadableFrom(state, queue, consumerOffset);
 }
 

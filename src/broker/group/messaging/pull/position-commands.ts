@@ -141,7 +141,7 @@ export function decide(sources: Sources, { group, topic }: Place, intent: Intent
         if (pending !== null && pending <= atMost) return [];
         const first = hasOffset(state, { group, topic, queueId }) ? undefined : ifNew;
         // A pending reset also moves members forward, so it must not lie past what the group has yet to read.
-        const unread = pending ?? first ?? state.progress(group, topic, queueId).consumerOffset;
+        const unread = pending ?? first ?? state.consumerOffset(group, topic, queueId);
         return { queueId, queueOffset: QueueOffset(Math.min(atMost, unread)) };
       });
       const marks = queues
@@ -153,7 +153,7 @@ export function decide(sources: Sources, { group, topic }: Place, intent: Intent
     case 'follow': {
       const pending = state.pulling.reset(queue);
       if (pending === null || state.pulling.isPulled(queue)) return NOTHING;
-      const { consumerOffset: queueOffset } = state.progress(group, topic, queue.queueId);
+      const queueOffset = state.consumerOffset(group, topic, queue.queueId);
       if (queueOffset <= pending && firstLeftIn(state, queue) >= pending) return NOTHING;
       return { commands: pendingReset(queue, [{ queueId: queue.queueId, queueOffset }]) };
     }
@@ -234,7 +234,8 @@ function leaveOut(
 ): Outcome {
   const { state, time } = sources;
   const { group, topic, queueId } = queue;
-  const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
+  const consumerOffset = state.consumerOffset(group, topic, queueId);
+  const { nextOffset } = state.inFlightOf(group, topic, queueId);
   if (consumerOffset !== from || nextOffset !== from) return NOTHING;
   if (state.pulling.isPulled(queue)) {
     const saving = { kind: 'offsetSave', ...queue, queueOffset: at, atMs: time.nowMs() } as const;
@@ -288,7 +289,7 @@ function save(sources: Sources, queue: GroupQueue, intent: Intent & { kind: 'sav
   const why = reason && reasonFields(sources, reason);
   const saving = { kind: 'offsetSave', ...queue, queueOffset, ...why, atMs } as const;
   // In a queue that is not pulled, pop consumers may have deliveries past the offset on their way into the log.
-  const isRewind = at < state.progress(group, topic, queueId).consumerOffset;
+  const isRewind = at < state.consumerOffset(group, topic, queueId);
   const isForward = isPulled ? !isRewind : !hasOffset(state, queue);
   const overlaps = isForward ? { queueId, savedOffset: at } : undefined;
   if (firstLeft === Number.POSITIVE_INFINITY)
@@ -311,7 +312,7 @@ function reset(sources: Sources, { group, topic }: Place, plan: ResetPlan): Outc
   const keepsLater = state.featureLevel >= LEVEL_OF.plans;
   const saves = resets.flatMap(({ queueId, from, to }): readonly Command[] => {
     const save = { kind: 'offsetSave', group, topic, queueId, queueOffset: to, ...why } as const;
-    const { consumerOffset } = state.progress(group, topic, queueId);
+    const consumerOffset = state.consumerOffset(group, topic, queueId);
     if (ends.has(queueId) && keepsLater) return [{ ...save, isSkipping: true, keepsLater }];
     // A save forgets the deliveries at or above its offset, also those that are still on their way into the log.
     if (ends.has(queueId) && consumerOffset < to) return [{ ...save, isSkipping: true }];

@@ -127,7 +127,7 @@ export function firstLeftOf(
   { deliveries, order }: InFlightMessages,
 ): number {
   if (deliveries.length === 0 && order.waitingCount === 0) return Number.POSITIVE_INFINITY;
-  return state.progress(group, topic, queueId).consumerOffset;
+  return state.consumerOffset(group, topic, queueId);
 }
 
 function isConsumed(
@@ -154,7 +154,7 @@ export function savedOffsetOf(state: DerivedState, queue: GroupQueue): LocalOffs
   checkGroupName(queue.group);
   queueOf(state, queue);
   if (!hasOffset(state, queue)) return resetOf(state, queue);
-  return state.progress(queue.group, queue.topic, queue.queueId).consumerOffset;
+  return state.consumerOffset(queue.group, queue.topic, queue.queueId);
 }
 
 /** Whether a reset has marked this copy (skipped-retries.ts). */

@@ -104,7 +104,7 @@ export class QueueReader {
   #claimOn(queue: GroupQueue, matcher: Matcher, { queueOffset, unit }: FoundUnit): Claim | null {
     const claim = matcher.claimOn?.(unit) ?? null;
     if (claim === null) return null;
-    const { consumerOffset } = this.#context.state.progress(
+    const consumerOffset = this.#context.state.consumerOffset(
       queue.group,
       queue.topic,
       queue.queueId,

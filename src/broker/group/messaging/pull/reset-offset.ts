@@ -67,8 +67,7 @@ export async function resetOffset(
       requireAsPlanned(request, plan.resets, counts);
       // Saving the offset of a queue that is past the skip would only send its members back to their last save.
       const isAhead = ({ queueId, to }: QueueReset) =>
-        plan.ends.has(queueId) &&
-        state.progress(plan.group, plan.topic, queueId).consumerOffset > to;
+        plan.ends.has(queueId) && state.consumerOffset(plan.group, plan.topic, queueId) > to;
       const resets = plan.resets.filter((each) => !isAhead(each));
       if (resets.some(({ from, queueId, to }) => plan.ends.has(queueId) && from > to))
         requireKeepsLater(state);

@@ -41,7 +41,7 @@ export function* unconsumedOffsetsOf(
   topic: string,
 ): Generator<number> {
   if (state.pulling.isBroadcasting(group, topic) === true || needs.keeps(topic)) return;
-  yield* offsetsIn(state, topic, (queueId) => state.progress(group, topic, queueId).consumerOffset);
+  yield* offsetsIn(state, topic, (queueId) => state.consumerOffset(group, topic, queueId));
 }
 
 /** For each queue of the topic, the physical offset of the chosen message; infinite where there is none. */

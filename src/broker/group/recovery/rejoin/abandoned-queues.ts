@@ -34,9 +34,7 @@ export async function passLeftBehind(
     // A log with messages of the fixed queue has also kept all that came before the conversion.
     if (min === next || (own[0]?.localFirst ?? next) < next) continue;
     owed ??= await owedGroupsOf(context, topic, others);
-    const groups = owed.filter(
-      (group) => state.progress(group, topic, queueId).consumerOffset < next,
-    );
+    const groups = owed.filter((group) => state.consumerOffset(group, topic, queueId) < next);
     // An earlier owner passes them on, also back to this broker group.
     const span = spans.findLast(({ brokerGroup }) => brokerGroup !== groupId);
     const to = { queueId, brokerGroup: span?.brokerGroup ?? owner, epoch: span?.epoch ?? epoch };
@@ -79,7 +77,7 @@ async function passUnfinished(
 ): Promise<number> {
   const [term, { queueId }] = [proposer.requireTerm(), to];
   const { min, next } = state.queueRange(topic, queueId);
-  const firsts = groups.map((group) => state.progress(group, topic, queueId).consumerOffset);
+  const firsts = groups.map((group) => state.consumerOffset(group, topic, queueId));
   const progress = groups.map((group) => state.inFlightOf(group, topic, queueId));
   let count = 0;
   for (let at = Math.max(min, Math.min(next, ...firsts)); at < next; ) {

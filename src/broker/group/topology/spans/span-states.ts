@@ -27,7 +27,8 @@ export function spanStatesOf(
     const own = queues[queueId]?.own ?? [];
     if (own.length === 0) return [];
     const { min, next } = state.queueRange(topic, queueId);
-    const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
+    const consumerOffset = state.consumerOffset(group, topic, queueId);
+    const { nextOffset } = state.inFlightOf(group, topic, queueId);
     const { releasedEpoch, resetEpoch, resetId, resetTo } = spanReleaseOf(
       state.tables,
       group,
@@ -77,7 +78,7 @@ function pullingOf(
       ? 0
       : (state.queueUnit(topic, queueId, QueueOffset(local))?.storeTimestampMs ?? 0);
   const reset = resetOf(state, queue);
-  const consumed = inside(reset ?? state.progress(group, topic, queueId).consumerOffset);
+  const consumed = inside(reset ?? state.consumerOffset(group, topic, queueId));
   const isKnown = reset !== null || hasOffset(state, queue);
   const hasLostEntries =
     state.forks.incarnation > 0 || state.rows(restorePoints).get(KEY_OF_LOG) !== null;

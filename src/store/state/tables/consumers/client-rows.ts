@@ -31,15 +31,15 @@ export class ClientRows {
     this.#open = open;
   }
 
-  /** In the order of their rows. Those of a deleted topic are included until they are purged. */
-  deliveriesTo(clientId: string): readonly QueueDelivery[] {
-    const keys = this.#keys ?? this.#load();
-    return [...(keys.get(clientId) ?? [])].sort().flatMap((key) => {
+  /** In no order, and valid until the next entry is applied. Those of a deleted topic are included until they are purged. */
+  *deliveriesTo(clientId: string): Generator<QueueDelivery> {
+    for (const key of (this.#keys ?? this.#load()).get(clientId) ?? []) {
       const row = this.#overlay.get(key);
-      if (row === null) return [];
-      const queue = keyOf(suffixIn(key));
-      return membersOf(runOf(key, row)).map((inFlight) => ({ ...queue, inFlight }));
-    });
+      if (row === null) continue;
+      const { group, queueId, topicNumber } = keyOf(suffixIn(key));
+      for (const inFlight of membersOf(runOf(key, row)))
+        yield { group, topicNumber, queueId, inFlight };
+    }
   }
 
   add(key: string, clientId: string): void {

@@ -145,7 +145,7 @@ export class ConsumerOffsetTable {
     });
   }
 
-  deliveriesTo(clientId: string): readonly QueueDelivery[] {
+  deliveriesTo(clientId: string): Iterable<QueueDelivery> {
     return this.#inFlight.byClient.deliveriesTo(clientId);
   }
 
@@ -357,7 +357,7 @@ export class ConsumerOffsetTable {
     queueMin: QueueOffset,
   ): Moved & { readonly waitingCount: number } {
     const state = this.#stateOf(key);
-    const [offsets, before] = [state.order.inFlight(orderKey), state.order.waiting(orderKey)];
+    const [offsets, before] = [[...state.order.inFlight(orderKey)], state.order.waiting(orderKey)];
     for (const queueOffset of offsets) {
       const delivery = state.inFlight.at(queueOffset);
       assert(delivery !== null, 'what order knows in flight is in flight');

@@ -5,13 +5,30 @@ import { SortedList } from '../sorted-list.ts';
 import type { InFlight } from '../values.ts';
 import type { DeliverCommand, Delivery } from './formats.ts';
 
+/** A place in the order of deadlines. */
+export type DuePlace = Pick<InFlight, 'invisibleUntilMs' | 'queueOffset'>;
+
+export interface DuePage {
+  readonly deliveries: readonly InFlight[];
+  /** Where the next page begins; null if no more are due. */
+  readonly next: DuePlace | null;
+}
+
 /** Valid until the next entry is applied. */
 export interface DeliveriesView extends Iterable<InFlight> {
   readonly length: number;
+  /** The lowest offset in flight. */
+  readonly first: QueueOffset | null;
+  /** The earliest deadline. */
+  readonly firstDueMs: number | null;
   at(queueOffset: QueueOffset): InFlight | null;
   between(from: QueueOffset, to: number): readonly InFlight[];
-  /** Deliveries whose invisible time ends at or before this time, earliest first. */
-  dueUntil(atMs: number): Iterable<InFlight>;
+  /** Deliveries whose invisible time ends at or before this time, earliest first. A page may exceed `countMax` by a run. */
+  duePage(atMs: number, from: DuePlace | null, countMax: number): DuePage;
+  /** Deliveries whose invisible time ends after this time. */
+  invisibleAt(atMs: number): Iterable<InFlight>;
+  /** Those of them that are suspects. */
+  suspectsAt(atMs: number): Iterable<InFlight>;
   /** The first deadline after this time; null if there is none. */
   nextDueAfter(atMs: number): number | null;
 }
@@ -119,23 +136,28 @@ function boundAt(queueOffset: number, invisibleUntilMs = 0): Run {
   return { shared: { invisibleUntilMs }, offsets: [queueOffset] } as Run;
 }
 
+function byDeadline(a: Run, b: Run): number {
+  return a.shared.invisibleUntilMs - b.shared.invisibleUntilMs || firstOf(a) - firstOf(b);
+}
+
+function* membersAfter(runs: SortedList<Run>, atMs: number): Generator<InFlight> {
+  for (const run of runs.from(boundAt(Infinity, atMs))) yield* membersOf(run);
+}
+
 export class Deliveries implements DeliveriesView {
   readonly #byOffset = new Map<QueueOffset, Run>();
   readonly #byFirst = new SortedList<Run>((a, b) => firstOf(a) - firstOf(b));
-  readonly #byDeadline = new SortedList<Run>(
-    (a, b) => a.shared.invisibleUntilMs - b.shared.invisibleUntilMs || firstOf(a) - firstOf(b),
-  );
+  readonly #byDeadline = new SortedList<Run>(byDeadline);
+  readonly #suspects = new SortedList<Run>(byDeadline);
 
   get length(): number {
     return this.#byOffset.size;
   }
 
-  /** The lowest offset in flight. */
   get first(): QueueOffset | null {
     return this.#byFirst.first?.offsets[0] ?? null;
   }
 
-  /** The earliest deadline. */
   get firstDueMs(): number | null {
     return this.#byDeadline.first?.shared.invisibleUntilMs ?? null;
   }
@@ -152,8 +174,13 @@ export class Deliveries implements DeliveriesView {
   /** None of its offsets is in flight. */
   add(run: Run): void {
     for (const queueOffset of run.offsets) this.#byOffset.set(queueOffset, run);
+    this.#index(run);
+  }
+
+  #index(run: Run): void {
     this.#byFirst.add(run);
     this.#byDeadline.add(run);
+    if (run.shared.isSuspect) this.#suspects.add(run);
   }
 
   /** @param offsets distinct members of the run. @returns whether any is left */
@@ -161,10 +188,10 @@ export class Deliveries implements DeliveriesView {
     for (const queueOffset of offsets) this.#byOffset.delete(queueOffset);
     this.#byFirst.remove(run);
     this.#byDeadline.remove(run);
+    if (run.shared.isSuspect) this.#suspects.remove(run);
     if (offsets.length === run.offsets.length) return false;
     run.offsets = run.offsets.filter((each) => !offsets.includes(each));
-    this.#byFirst.add(run);
-    this.#byDeadline.add(run);
+    this.#index(run);
     return true;
   }
 
@@ -178,15 +205,26 @@ export class Deliveries implements DeliveriesView {
     return found.sort((a, b) => a.queueOffset - b.queueOffset);
   }
 
-  dueUntil(atMs: number): Iterable<InFlight> {
-    return (this.firstDueMs ?? Infinity) > atMs ? [] : this.#dueUntil(atMs);
+  duePage(atMs: number, from: DuePlace | null, countMax: number): DuePage {
+    const deliveries: InFlight[] = [];
+    const all = this.#byDeadline;
+    const runs = from === null ? all : all.from(boundAt(from.queueOffset, from.invisibleUntilMs));
+    for (const run of runs) {
+      const { invisibleUntilMs } = run.shared;
+      if (invisibleUntilMs > atMs) break;
+      if (deliveries.length >= countMax)
+        return { deliveries, next: { invisibleUntilMs, queueOffset: firstOf(run) } };
+      for (const queueOffset of run.offsets) deliveries.push(memberOf(run, queueOffset));
+    }
+    return { deliveries, next: null };
   }
 
-  *#dueUntil(atMs: number): Generator<InFlight> {
-    for (const run of this.#byDeadline) {
-      if (run.shared.invisibleUntilMs > atMs) return;
-      for (const queueOffset of run.offsets) yield memberOf(run, queueOffset);
-    }
+  invisibleAt(atMs: number): Iterable<InFlight> {
+    return membersAfter(this.#byDeadline, atMs);
+  }
+
+  suspectsAt(atMs: number): Iterable<InFlight> {
+    return membersAfter(this.#suspects, atMs);
   }
 
   nextDueAfter(atMs: number): number | null {

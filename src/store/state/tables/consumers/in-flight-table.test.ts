@@ -73,7 +73,7 @@ function take(table: ConsumerOffsetTable, { id, kind, numbers }: Step): unknown 
 function observed(table: ConsumerOffsetTable): unknown {
   const { deliveries } = table.inFlight(KEY, RANGE.min);
   for (const clientId of CLIENT_IDS) {
-    const found = table.deliveriesTo(clientId).map(({ inFlight }) => inFlight);
+    const found = [...table.deliveriesTo(clientId)].map(({ inFlight }) => inFlight);
     deepEqual(
       found.sort((a, b) => a.queueOffset - b.queueOffset),
       [...deliveries].filter((each) => each.clientId === clientId),
@@ -83,7 +83,7 @@ function observed(table: ConsumerOffsetTable): unknown {
     progress: table.progress(KEY, RANGE.min),
     count: table.inFlightCountOf(KEY.topicNumber),
     queuesDue: table.queuesDue(1),
-    due: new Set(deliveries.dueUntil(1)),
+    due: new Set(deliveries.duePage(1, null, Infinity).deliveries),
     nextDueMs: deliveries.nextDueAfter(1),
   };
 }
@@ -114,11 +114,11 @@ test('deliveries that share a row behave like single ones, also after a restart'
 
 test("finding a client's deliveries reads no row of another client", (t) => {
   const { overlay, table } = queueAt(5);
-  deepEqual(table.deliveriesTo('c'), []);
+  deepEqual([...table.deliveriesTo('c')], []);
   for (let count = 0; count < 100; count++) take(table, { kind: 'deliver', numbers: [1], id: 1 });
   take(table, { kind: 'deliver', numbers: [1, 1], id: 0 });
   const reads = [t.mock.method(overlay, 'get'), t.mock.method(overlay, 'range')];
-  equal(table.deliveriesTo('c').length, 2);
+  equal([...table.deliveriesTo('c')].length, 2);
   deepEqual(
     reads.map(({ mock }) => mock.callCount()),
     [1, 0],

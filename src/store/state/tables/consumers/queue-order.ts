@@ -14,10 +14,14 @@ import type { WaitingMessages } from './waiting-messages.ts';
 export interface QueueOrderView {
   /** Offsets in flight of a message group, ascending. */
   inFlight(orderKey: number): readonly QueueOffset[];
+  /** The first offset in flight of this delivery's message group; its own if it has none. */
+  firstBeside(queueOffset: QueueOffset): QueueOffset;
   waiting(orderKey: number): WaitingMessages | null;
   before(end: QueueOffset): readonly WaitingMessages[];
   /** Waiting messages that are no longer blocked, oldest first. */
   readonly ready: Iterable<WaitingMessages> & { readonly length: number };
+  /** The lowest offset that waits. */
+  readonly first: QueueOffset | null;
   /** All messages that wait. */
   readonly waitingCount: number;
   /** No ordered message is in flight or waits. */
@@ -42,7 +46,6 @@ export class QueueOrder implements QueueOrderView {
     return this.#inFlight.size === 0 && this.#waiting.size === 0;
   }
 
-  /** The lowest offset that waits. */
   get first(): QueueOffset | null {
     let first: QueueOffset | null = null;
     for (const { firstOffset } of this.#waiting.values()) {
@@ -53,6 +56,10 @@ export class QueueOrder implements QueueOrderView {
 
   inFlight(orderKey: number): readonly QueueOffset[] {
     return this.#inFlight.get(orderKey) ?? NONE;
+  }
+
+  firstBeside(queueOffset: QueueOffset): QueueOffset {
+    return this.inFlight(this.#keyByOffset.get(queueOffset) ?? NO_ORDER)[0] ?? queueOffset;
   }
 
   waiting(orderKey: number): WaitingMessages | null {
@@ -84,17 +91,18 @@ export class QueueOrder implements QueueOrderView {
       if (waiting !== null) this.ready.remove(waiting);
       return;
     }
-    offsets.push(queueOffset);
-    offsets.sort((a, b) => a - b);
+    offsets.splice(offsets.findLastIndex((each) => each < queueOffset) + 1, 0, queueOffset);
   }
 
   end(queueOffset: QueueOffset): void {
     const orderKey = this.#keyByOffset.get(queueOffset);
     if (orderKey === undefined) return;
     this.#keyByOffset.delete(queueOffset);
-    const left = this.inFlight(orderKey).filter((offset) => offset !== queueOffset);
-    if (left.length > 0) {
-      this.#inFlight.set(orderKey, left);
+    const offsets = this.#inFlight.get(orderKey)!; // it has this offset
+    if (offsets.length > 1) {
+      // A replay can put a whole message group in flight, which then ends from its first message on.
+      if (offsets[0] === queueOffset) offsets.shift();
+      else offsets.splice(offsets.indexOf(queueOffset), 1);
       return;
     }
     this.#inFlight.delete(orderKey);

@@ -1,0 +1,253 @@
+/** Events that release work in proportion to a backlog or to the consumers. The work is counted at two sizes. */
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import type { OutgoingMessage, ReceiveRequest } from '../../src/broker/common/broker-api.ts';
+import { AUTO_RENEW, STEPS } from '../../src/broker/common/limits/consume.ts';
+import { Poll } from '../../src/broker/group/messaging/pop/poll.ts';
+import { RoundPlanner } from '../../src/broker/group/messaging/pop/round-planner.ts';
+import { Suspects } from '../../src/broker/group/messaging/pop/suspects.ts';
+import { settled } from '../memory/manual-clock.ts';
+import { type Fixture, GROUP, ids, openBroker, receiveRequest, TOPIC } from './broker-fixture.ts';
+
+const INVISIBLE_MS = 1_000;
+const WAIT_MS = 20_000;
+const SEND_COUNT = 512;
+const SIZES = [SEND_COUNT, 10 * SEND_COUNT];
+
+async function opened({ maxAttempts = 16, queueCount = 4 } = {}): Promise<Fixture> {
+  const fixture = await openBroker();
+  await fixture.serve({ kind: 'topicPut', topic: TOPIC, queueCount }, 'topicPut');
+  await fixture.serve({ kind: 'groupPut', group: GROUP, maxAttempts }, 'groupPut');
+  return fixture;
+}
+
+async function sendMany({ send }: Fixture, count: number, message: Partial<OutgoingMessage> = {}) {
+  for (let at = 0; at < count; at += SEND_COUNT)
+    await send(...Array.from({ length: Math.min(count, SEND_COUNT) }, () => message));
+}
+
+/** The client takes all there is, and outlives the invisible time. */
+async function letExpire({ clock, receive, serve }: Fixture): Promise<void> {
+  while ((await receive({ batchSize: 32, invisibleMs: INVISIBLE_MS })).length > 0);
+  await clock.advanceSettling(INVISIBLE_MS);
+  await serve({ kind: 'clientSeen', clientId: 'c1' }, 'noted');
+}
+
+/** @returns a function that gives the calls since it was last called */
+function counter<T>(t: TestContext, prototype: T, name: keyof T): () => number {
+  const original = prototype[name] as (...args: unknown[]) => unknown;
+  let count = 0;
+  prototype[name] = function (this: T, ...args: unknown[]) {
+    count++;
+    return original.apply(this, args);
+  } as T[keyof T];
+  t.after(() => Object.assign(prototype as object, { [name]: original }));
+  return () => {
+    const taken = count;
+    count = 0;
+    return taken;
+  };
+}
+
+for (const [name, isPolled] of [
+  ['the sweep', false],
+  ['a poll and the sweep', true],
+] as const) {
+  test(`last attempts that time out together are moved in steps by ${name}`, async (t) => {
+    const judged = counter(t, Suspects.prototype, 'judge');
+    for (const count of SIZES) {
+      const fixture = await opened({ maxAttempts: 1 });
+      const { broker, clock, receive, replica, send } = fixture;
+      await sendMany(fixture, count);
+      await letExpire(fixture);
+      await send({ topic: 'other' });
+      replica.commitMode = 'held';
+      judged();
+      const polling = isPolled ? receive({ waitMs: WAIT_MS }) : [];
+      await clock.advanceSettling(AUTO_RENEW.scanPeriodMs - INVISIBLE_MS);
+      const judgedWhileHeld = judged();
+      ok(judgedWhileHeld < 20 * STEPS.dueLookedAtMax, `${judgedWhileHeld} looks`);
+      for (let step = 0; broker.counters.deadLettered < count; step++) {
+        ok(step < count / 32 && replica.openCount <= 2 * STEPS.movesMax, `${replica.openCount}`);
+        replica.commitOpen();
+        await clock.advanceSettling(0);
+      }
+      if (!isPolled) ok(judgedWhileHeld + judged() <= count);
+      await clock.advanceSettling(WAIT_MS);
+      deepEqual(await polling, []);
+    }
+  });
+}
+
+test('large dead letters are moved a few at a time', async () => {
+  const fixture = await opened({ maxAttempts: 1 });
+  const { broker, clock, replica, send } = fixture;
+  for (let at = 0; at < 12; at++) await send({ body: new Uint8Array(STEPS.movesSizeBytesMax / 4) });
+  await letExpire(fixture);
+  let [readCount, release] = [0, () => {}];
+  const held = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  replica.beforeRead = () => {
+    readCount++;
+    return held;
+  };
+  await clock.advanceSettling(AUTO_RENEW.scanPeriodMs);
+  equal(readCount, 4);
+  release();
+  await clock.advanceSettling(0);
+  equal(broker.counters.deadLettered, 12);
+});
+
+for (const [name, request] of [
+  ['in batches', { batchSize: 32 }],
+  ['in the order of its queue', { isInQueueOrder: true }],
+] as const) {
+  test(`a redelivery ${name} looks at as many others, however many are due`, async (t) => {
+    const judged = counter(t, Suspects.prototype, 'judge');
+    const looks: number[] = [];
+    for (const count of [4 * SEND_COUNT, 40 * SEND_COUNT]) {
+      const fixture = await opened({ queueCount: 1 });
+      await sendMany(fixture, count);
+      await letExpire(fixture);
+      judged();
+      const offsets: number[] = [];
+      for (let at = 0; at < 10; at++) {
+        const messages = await fixture.receive(request);
+        offsets.push(...messages.map(({ queueOffset }) => queueOffset));
+        await fixture.ack(...messages.map(({ handle }) => handle));
+      }
+      looks.push(judged());
+      deepEqual(offsets, [...Array(10 * ('batchSize' in request ? 32 : 1)).keys()]);
+    }
+    ok(looks[1]! < 1.1 * looks[0]!, looks.join());
+  });
+}
+
+test('polls that come together all get expired deliveries before any new message', async () => {
+  const fixture = await opened();
+  await sendMany(fixture, 8 * SEND_COUNT);
+  await letExpire(fixture);
+  await sendMany(fixture, SEND_COUNT);
+  const polls = Array.from({ length: 100 }, () => fixture.receive({ batchSize: 32 }));
+  const messages = (await Promise.all(polls)).flat();
+  equal(new Set(ids(messages)).size, 100 * 32);
+  ok(messages.every(({ attempt }) => attempt === 2));
+});
+
+async function behindUnwanted(count: number): Promise<Fixture> {
+  const fixture = await opened();
+  await sendMany(fixture, count, { tag: 'other' });
+  await fixture.send({ tag: 'mine', messageId: 'mine' });
+  await letExpire(fixture);
+  return fixture;
+}
+
+const MINE: Partial<ReceiveRequest> = { filter: { tags: ['mine'] } };
+
+test('a waiting poll finds its redelivery behind any number for another filter, and then the dispatcher rests', async (t) => {
+  const judged = counter(t, Suspects.prototype, 'judge');
+  for (const count of SIZES) {
+    const { clock, receive } = await behindUnwanted(count);
+    const polling = receive({ ...MINE, waitMs: WAIT_MS });
+    await clock.advanceSettling(100);
+    deepEqual(ids(await polling), ['mine']);
+    const waiting = receive({ ...MINE, waitMs: 2_000 });
+    await clock.advanceSettling(100);
+    judged();
+    await clock.advanceSettling(2_000);
+    deepEqual([await waiting, judged()], [[], 0]);
+  }
+});
+
+test('polls without a waiting time each look at a part, and one of them finds it', async (t) => {
+  const judged = counter(t, Suspects.prototype, 'judge');
+  const count = 5 * STEPS.dueLookedAtMax;
+  const { receive } = await behindUnwanted(count);
+  const found: string[] = [];
+  for (let at = 0; at < 7; at++) {
+    judged();
+    found.push(...ids(await receive(MINE)));
+    ok(judged() < 2.5 * STEPS.dueLookedAtMax);
+  }
+  deepEqual(found, ['mine']);
+});
+
+for (const [name, message] of [
+  ['a message', {}],
+  ['an ordered message behind a held one', { messageGroup: 'held' }],
+] as const) {
+  test(`${name} costs the same plans, however many polls wait`, async (t) => {
+    const plans = counter(t, RoundPlanner.prototype, 'plan');
+    const visits = counter(t, Poll.prototype, 'onNothingFound');
+    const counts: number[][] = [];
+    for (const count of [50, 500]) {
+      const { receive, send } = await opened();
+      await send(message, message);
+      await receive();
+      for (let at = 0; at < count; at++) void receive({ waitMs: WAIT_MS, clientId: `c${at}` });
+      await settled();
+      plans();
+      visits();
+      await send(message);
+      await settled();
+      counts.push([plans(), visits()]);
+    }
+    deepEqual(counts[1], counts[0]);
+  });
+}
+
+test('a round serves a bounded number of polls, and the next rounds the others', async () => {
+  const fixture = await opened();
+  const { broker, receive, replica } = fixture;
+  const count = 3 * STEPS.pollsMax;
+  const polls = Array.from({ length: count }, () => receive({ waitMs: WAIT_MS, batchSize: 1 }));
+  await settled();
+  replica.commitMode = 'held';
+  const sending = sendMany(fixture, SEND_COUNT);
+  for (const receivedCount of [0, STEPS.pollsMax, 2 * STEPS.pollsMax]) {
+    await settled();
+    replica.commitOpen();
+    await settled();
+    equal(broker.counters.received, receivedCount);
+  }
+  replica.commitMode = 'auto';
+  await sending;
+  await sendMany(fixture, STEPS.pollsMax);
+  equal((await Promise.all(polls)).flat().length, count);
+});
+
+test('a message wakes a bounded number of consumer groups in one turn', async () => {
+  const { broker, clock, receive, send } = await opened();
+  const count = 2 * STEPS.wakesMax + 1;
+  for (let at = 0; at < count; at++) void receive({ group: `g${at}`, waitMs: WAIT_MS });
+  await settled();
+  await send({});
+  for (const receivedCount of [STEPS.wakesMax, 2 * STEPS.wakesMax, count]) {
+    await settled();
+    equal(broker.counters.received, receivedCount);
+    clock.advance(0);
+  }
+});
+
+test('a poll whose filter is still scanning ends empty before its deadline, and the next one goes on', async () => {
+  const fixture = await opened({ queueCount: 1 });
+  const { broker, clock, receive, replica, send } = fixture;
+  await receive(MINE);
+  await sendMany(fixture, 40 * SEND_COUNT, { tag: 'other' });
+  await send({ tag: 'mine', messageId: 'mine' });
+  replica.commitMode = 'held';
+  const call = { remainingMs: 3_000, signal: new AbortController().signal, isRetry: false };
+  let answer: unknown = null;
+  void broker.serve(receiveRequest(MINE), call).then((received) => {
+    answer = received;
+  });
+  for (let ms = 0; ms < 2_000; ms += 1_000) {
+    await clock.advanceSettling(1_000);
+    replica.commitOpen();
+  }
+  await settled();
+  deepEqual(answer, { kind: 'received', messages: [] });
+  replica.commitMode = 'auto';
+  deepEqual(ids(await receive(MINE)), ['mine']);
+});
