@@ -3,6 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { OutgoingMessage, ReceiveRequest } from '../../src/broker/common/broker-api.ts';
 import { AUTO_RENEW, STEPS } from '../../src/broker/common/limits/consume.ts';
+import { TRANSACTIONS } from '../../src/broker/group/core/messages/transaction-limits.ts';
 import { Poll } from '../../src/broker/group/messaging/pop/poll.ts';
 import { RoundPlanner } from '../../src/broker/group/messaging/pop/round-planner.ts';
 import { Suspects } from '../../src/broker/group/messaging/pop/suspects.ts';
@@ -250,4 +251,36 @@ test('a poll whose filter is still scanning ends empty before its deadline, and 
   deepEqual(answer, { kind: 'received', messages: [] });
   replica.commitMode = 'auto';
   deepEqual(ids(await receive(MINE)), ['mine']);
+});
+
+test('the open transactions of many topics are read in steps, also when no producer is there', async (t) => {
+  const { clock, replica, send } = await opened();
+  const topicCount = 3 * (TRANSACTIONS.readPerStepMax / 64);
+  for (let at = 0; at < 64 * topicCount; at++)
+    await send({ topic: `t${at % topicCount}`, isTransactional: true, firstCheckAfterMs: 1_000 });
+  const due = t.mock.method(replica.state.holds, 'due');
+  const topicsSeen = () => new Set(due.mock.calls.map((call) => call.arguments[0])).size;
+  clock.advance(TRANSACTIONS.scanPeriodMs);
+  for (const step of [1, 2, 3]) {
+    await settled();
+    equal(topicsSeen(), (step * topicCount) / 3);
+    clock.advance(0);
+  }
+});
+
+test('the deliveries of a consumer that has gone are released in steps', async () => {
+  const fixture = await opened();
+  const { clock, receive, replica, serve } = fixture;
+  const count = 3 * STEPS.dueLookedAtMax;
+  await sendMany(fixture, count);
+  while ((await receive({ batchSize: 32, autoRenew: true })).length > 0);
+  const entryCount = replica.applied.length;
+  await serve({ kind: 'clientGone', clientId: 'c1' }, 'noted');
+  await clock.advanceSettling(AUTO_RENEW.releaseDelayMs);
+  equal(replica.applied.length - entryCount, count / AUTO_RENEW.renewalsPerProposalMax);
+  const attempts: number[] = [];
+  for (let at = 0; at < count / 32; at++)
+    for (const { attempt } of await receive({ batchSize: 32, clientId: 'c2' }))
+      attempts.push(attempt);
+  deepEqual(attempts, Array(count).fill(1));
 });

@@ -1,6 +1,12 @@
 /** What services read of derived state, by the names of topics and consumer groups. */
 
-import { advance, LocalOffset, type PhysicalOffset, type Term } from '../../base/units.ts';
+import {
+  advance,
+  type LocalOffset,
+  type PhysicalOffset,
+  QueueOffset,
+  type Term,
+} from '../../base/units.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { incarnationOf } from '../../raft/incarnation.ts';

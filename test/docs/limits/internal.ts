@@ -50,7 +50,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
   'broker/group/admin/message-trace/limits.ts': `TRACE_LIMITS.eventsMax TRACE_LIMITS.pageMsMax TRACE_LIMITS.scannedBytesMax
     TRACE_LIMITS.sliceMsMax`,
   'broker/group/core/messages/transaction-limits.ts': `TRANSACTIONS.checksOpenMax TRANSACTIONS.checksPerScanMax
-    TRANSACTIONS.passedPerScanMax`,
+    TRANSACTIONS.passedPerScanMax TRANSACTIONS.readPerStepMax`,
   'broker/group/messaging/pull/retry-limits.ts': 'FOREIGN_COPIES UNREAD_RETRIES',
   'protocol/log/membership-codec.ts': 'MEMBERSHIP_SIZE_BYTES_MAX',
   'protocol/message/message-record.ts': 'MESSAGE_RECORD_LIMITS',

@@ -185,6 +185,8 @@ export const STEPS = {
   movedInVainMax: 256,
   /** Dispatchers or pulls that are woken in one turn of the event loop. */
   wakesMax: 256,
+  /** Calls with `renewalsPerProposalMax` deliveries that a node starts in one turn. */
+  renewalCallsMax: 4,
   /** Pairs of consumer group and topic whose window is remembered. */
   windowsMax: 4_096,
 } as const;

@@ -14,7 +14,8 @@ import {
   type BrokerGateway,
   type DeliveredMessage,
 } from '../../../common/broker-api.ts';
-import { AUTO_RENEW } from '../../../common/limits/consume.ts';
+import { AUTO_RENEW, STEPS } from '../../../common/limits/consume.ts';
+import { inSteps } from '../../../common/slices.ts';
 import type { Closing } from '../closing.ts';
 import type { EndpointCounters } from '../counters.ts';
 import { CLIENT_SHARES } from '../limits.ts';
@@ -133,6 +134,7 @@ export class HeldDeliveries {
   #scan(): void {
     const nowMs = this.#options.clock.monotonicMs();
     const batches = new Map<string, { readonly answers: Answer[]; count: number }>();
+    const calls: Answer[][] = [];
     for (const answer of this.#byCall.values()) {
       const leftMs = answer.expiresAtMs - nowMs;
       const { clientId, path } = answer.poll;
@@ -150,9 +152,13 @@ export class HeldDeliveries {
       batch.count += answer.heldCount;
       if (batch.count < AUTO_RENEW.renewalsPerProposalMax) continue;
       batches.delete(key);
-      this.#renewInBackground(batch.answers);
+      calls.push(batch.answers);
     }
-    for (const { answers } of batches.values()) this.#renewInBackground(answers);
+    for (const { answers } of batches.values()) calls.push(answers);
+    const { clock, closing } = this.#options;
+    inSteps(clock, calls, STEPS.renewalCallsMax, (step) => {
+      for (const answers of closing.isClosing ? [] : step) this.#renewInBackground(answers);
+    });
   }
 
   /** It ends before the next scan, which repeats what has failed. Any error but the broker's is a bug, and ends the process. */

@@ -17,6 +17,8 @@ export const TRANSACTIONS = {
   checksPerScanMax: 256,
   /** Transactions without a producer per topic in one scan. Each costs a read, but no log entry. */
   passedPerScanMax: 4_096,
+  /** A step of a scan takes no further topic when it has this many transactions and topics. */
+  readPerStepMax: 2_048,
   /** Concurrent checks; each keeps its message in memory. */
   checksOpenMax: 16,
   /** Transactions in one answer to an operator. */

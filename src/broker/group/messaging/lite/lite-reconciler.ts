@@ -14,6 +14,7 @@ import { BrokerError } from '../../../common/broker-api.ts';
 import { LEADER_SHARES } from '../../../common/limits/consume.ts';
 import { LITE_LIMITS as LIMITS } from '../../../common/limits/metadata.ts';
 import { isLiteHome } from '../../../common/names.ts';
+import { Slices } from '../../../common/slices.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 import type { LiteExpiry } from './lite-expiry.ts';
@@ -84,7 +85,9 @@ export class LiteReconciler {
       try {
         await this.#endSilent(homes.map(({ topic }) => topic));
         if (state.admin.paused.includes('deletion')) return;
+        const slices = new Slices(this.#context.clock);
         for (const { topic } of homes) {
+          if (slices.isOver) await slices.pause();
           const from = this.#nextOf.get(topic) ?? '';
           await this.#options.expiry.lookAt(topic, from);
           await this.#forgetUnused(topic);
@@ -96,14 +99,27 @@ export class LiteReconciler {
   }
 
   async #endSilent(homes: readonly string[]): Promise<void> {
-    const { clients, state } = this.#context;
+    const { clients, clock, state } = this.#context;
     const { leave } = this.#options;
-    const silent: LiteClient[] = homes.flatMap((home) => {
-      const rows = state.rows(liteClients).rows({ topicNumber: state.topicNumber(home) });
-      return [...rows]
-        .filter(({ clientId }) => !clients.isAlive(clientId))
-        .map(({ group, clientId }) => ({ home, group, clientId }));
-    });
+    const silent: LiteClient[] = [];
+    const slices = new Slices(clock);
+    for (const home of homes) {
+      const topicNumber = state.topicNumber(home);
+      let from: { topicNumber: number; group: string; clientId: string } | undefined;
+      do {
+        let count = 0;
+        const rows = state.rows(liteClients).rows({ topicNumber }, from);
+        from = undefined;
+        for (const { group, clientId } of rows) {
+          if (count++ === LIMITS.lookedAtPerSweepMax) {
+            from = { topicNumber, group, clientId };
+            break;
+          }
+          if (!clients.isAlive(clientId)) silent.push({ home, group, clientId });
+        }
+        if (slices.isOver) await slices.pause();
+      } while (from !== undefined);
+    }
     const before = this.#silent;
     this.#silent = new Set(silent.map(({ clientId }) => clientId));
     for (const client of silent) if (before.has(client.clientId)) await leave(client);

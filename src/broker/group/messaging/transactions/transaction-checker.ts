@@ -17,6 +17,7 @@ import { deliveredMessageOf } from '../../../../protocol/message-contents.ts';
 import type { HoldOfTopic } from '../../../../store/state/features/holds/holds-view.ts';
 import { HOLD_KIND, type Hold } from '../../../../store/state/tables/holds/hold-table.ts';
 import type { TransactionCheckRequest } from '../../../common/broker-api.ts';
+import { Slices } from '../../../common/slices.ts';
 import type { GroupContext, LeaderTask } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 import { holdKey } from '../../core/leader/message-locks.ts';
@@ -67,25 +68,40 @@ export class TransactionChecker implements LeaderTask {
     const nowMs = time.nowMs();
     const topics = replica.state.holds.topicsDue(HOLD_KIND.transaction, nowMs);
     this.#order.keepOnly(topics, nowMs);
-    const batches = topics
-      .map((topic) => {
-        const again = this.#order.takeAgain(topic);
-        return { topic, holds: [...this.#order.takeNew(topic, nowMs), ...again] };
-      })
-      .filter(({ holds }) => holds.length > 0);
-    if (batches.length === 0) return;
+    if (topics.length === 0) return;
     this.#isChecking = true;
     runInBackground(async () => {
       try {
-        const found = await findProducers(
-          this.#context,
-          batches.map(({ topic }) => topic),
-        );
-        for (const { topic, holds } of batches) await this.#checkTopic(topic, holds, found);
+        const rest = topics.toReversed();
+        while (rest.length > 0 && this.#scans.isStarted) await this.#checkSome(rest);
       } finally {
         this.#isChecking = false;
       }
     });
+  }
+
+  /** Takes topics from the end of the list until they make a step. */
+  async #checkSome(rest: string[]): Promise<void> {
+    const { clock, time } = this.#context;
+    const batches: { readonly topic: string; readonly holds: readonly Hold[] }[] = [];
+    for (let count = 0; rest.length > 0 && count < TRANSACTIONS.readPerStepMax; ) {
+      const topic = rest.pop()!; // not empty
+      const again = this.#order.takeAgain(topic);
+      const holds = [...this.#order.takeNew(topic, time.nowMs()), ...again];
+      if (holds.length > 0) batches.push({ topic, holds });
+      count += 1 + holds.length;
+    }
+    if (batches.length > 0) {
+      const topics = batches.map(({ topic }) => topic);
+      const found = await findProducers(this.#context, topics);
+      const slices = new Slices(clock);
+      for (const { topic, holds } of batches) {
+        await this.#checkTopic(topic, holds, found);
+        if (slices.isOver) await slices.pause();
+      }
+    }
+    // Without producers nothing is proposed, and nothing else would let other work go on.
+    if (rest.length > 0) await new Slices(clock).pause();
   }
 
   /** Continues past transactions without a producer until it has enough checks for one scan. */
