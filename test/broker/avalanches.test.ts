@@ -1,6 +1,7 @@
 /** Events that release work in proportion to a backlog or to the consumers. The work is counted at two sizes. */
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { QueueOffset } from '../../src/base/units.ts';
 import type { OutgoingMessage, ReceiveRequest } from '../../src/broker/common/broker-api.ts';
 import { AUTO_RENEW, STEPS } from '../../src/broker/common/limits/consume.ts';
 import { TRANSACTIONS } from '../../src/broker/group/core/messages/transaction-limits.ts';
@@ -284,3 +285,43 @@ test('the deliveries of a consumer that has gone are released in steps', async (
       attempts.push(attempt);
   deepEqual(attempts, Array(count).fill(1));
 });
+
+async function withLetters(count: number): Promise<Fixture> {
+  const fixture = await opened({ maxAttempts: 1, queueCount: 1 });
+  await sendMany(fixture, count);
+  await letExpire(fixture);
+  await fixture.clock.advanceSettling(AUTO_RENEW.scanPeriodMs);
+  return fixture;
+}
+
+for (const copyTo of [null, 'copies']) {
+  const name = copyTo === null ? 'redeliveries' : 'copies';
+  const offsets = Array.from({ length: 32 }, (_, at) => QueueOffset(at));
+  const order = { kind: 'deadLetterReplay', group: GROUP, copyTo, isRepeated: false } as const;
+
+  test(`the ${name} of a replay share an entry and keep their order, also after a refusal`, async () => {
+    const { receive, replica, serve } = await withLetters(offsets.length);
+    await serve({ kind: 'topicPut', topic: 'copies', queueCount: 1 }, 'topicPut');
+    const replay = async (runId: string) =>
+      (
+        await serve(
+          { ...order, offsets: [...offsets, QueueOffset(0)], runId },
+          'deadLettersReplayed',
+        )
+      ).outcomes;
+    replica.refusal = 'busy';
+    await rejects(replay('refused'), { code: 'busy' });
+    replica.refusal = null;
+    const entryCount = replica.applied.length;
+    const outcomes = await Promise.all([replay('first'), replay('second')]);
+    deepEqual(outcomes, [Array(33).fill('replayed'), Array(33).fill('before')]);
+    equal(replica.applied.length - entryCount, 1);
+    const messages = await receive({ topic: copyTo ?? TOPIC, batchSize: 32 });
+    const numbers = messages.map(({ messageId }) => Number(messageId.slice(1)));
+    deepEqual(
+      numbers,
+      offsets.map((at) => numbers[0]! + at),
+    );
+    deepEqual(await receive({ topic: copyTo ?? TOPIC }), []);
+  });
+}

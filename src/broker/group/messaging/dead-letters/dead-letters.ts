@@ -10,8 +10,7 @@
  * The mark that a dead letter was replayed is applied with the replay, so an interrupted run continues with the rest.
  */
 
-import { assert } from '../../../../base/assert.ts';
-import { PhysicalOffset, QueueOffset, type Term } from '../../../../base/units.ts';
+import { PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
 import { type DeathInGroup, parseDeath } from '../../../../protocol/dead-letter-origin.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
@@ -38,13 +37,14 @@ import {
   checkGroupName,
   deadLetterTopicOf,
   groupOfReservedTopic,
+  isLiteHome,
   liteHomeOf,
   retryTopicOf,
   topicOfLiteHome,
 } from '../../../common/names.ts';
 import { checkPlainTopic } from '../../../common/send-validation.ts';
 import type { GroupContext } from '../../core/context.ts';
-import { messageKey } from '../../core/leader/message-locks.ts';
+import { messageKey, type ReleaseLock } from '../../core/leader/message-locks.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
 import { roughSizeOf } from '../../core/leader/record-batch.ts';
 import { readMessage } from '../../core/messages/message-reader.ts';
@@ -64,7 +64,9 @@ import {
   originalOf,
 } from '../pull/retry-copy.ts';
 import { checkOldMessage, type PutBack } from '../put-back/put-back.ts';
-import { type MarkedCopy, storeCopy } from '../put-back/store-copy.ts';
+import { type MarkedCopy, requireTopic, storeCopy } from '../put-back/store-copy.ts';
+import { StoringGroups } from '../put-back/storing-group.ts';
+import { ReplayBatch } from './replay-batch.ts';
 
 /** Dead letters are stored in the first queue of their topic. */
 const QUEUE_ID = 0;
@@ -116,7 +118,7 @@ export class DeadLetters {
   }
 
   /**
-   * Replays one at a time, so earlier replays stand even if a later one fails.
+   * Replays in the order of the offsets. Earlier replays stand even if a later one fails.
    * @returns an outcome for each offset
    */
   async replay(order: DeadLetterReplayRequest): Promise<readonly ReplayOutcome[]> {
@@ -128,29 +130,49 @@ export class DeadLetters {
       });
     }
     const topic = deadLetterTopicOf(this.#groupNamed(group));
-    const outcomes: ReplayOutcome[] = [];
-    for (const shown of offsets) {
-      const local = this.#context.state.forks.queue(topic, QUEUE_ID).survivor(shown);
-      if (local === null) {
-        outcomes.push('gone');
-        continue;
-      }
-      const offset = QueueOffset(local);
-      const key = messageKey(group, topic, QUEUE_ID, offset);
-      outcomes.push(
-        await this.#context.locks.withLock(key, () => this.#replay(topic, offset, order)),
-      );
+    const { locks, state } = this.#context;
+    const locals = offsets.map((shown) => state.forks.queue(topic, QUEUE_ID).survivor(shown));
+    const distinct = [...new Set(locals)].flatMap((at) => (at === null ? [] : QueueOffset(at)));
+    const releases: ReleaseLock[] = [];
+    try {
+      // In ascending order, so that two runs do not wait for each other.
+      for (const at of distinct.toSorted((a, b) => a - b))
+        releases.push(await locks.lock(messageKey(group, topic, QUEUE_ID, at)));
+      const replayAll = () => this.#replayAll(topic, distinct, order);
+      const outcomes = await (order.copyTo === null
+        ? this.#ownership.whileReceiving(group, replayAll)
+        : replayAll());
+      return locals.map((at) => (at === null ? null : outcomes.get(at)) ?? 'gone');
+    } finally {
+      for (const release of releases) release();
     }
-    return outcomes;
   }
 
+  async #replayAll(
+    topic: string,
+    offsets: readonly QueueOffset[],
+    order: DeadLetterReplayRequest,
+  ): Promise<ReadonlyMap<number, ReplayOutcome>> {
+    const batch = new ReplayBatch(this.#context, this.#putBack);
+    try {
+      for (const offset of offsets) {
+        const outcome = await this.#replay(topic, offset, order, batch);
+        if (outcome !== null) batch.outcomes.set(offset, outcome);
+      }
+    } finally {
+      await batch.commit();
+    }
+    return batch.outcomes;
+  }
+
+  /** @returns the outcome once the batch is committed; null if the commit decides it */
   async #replay(
     topic: string,
     offset: QueueOffset,
     order: DeadLetterReplayRequest,
-  ): Promise<ReplayOutcome> {
-    const { groupId, proposer, state, time } = this.#context;
-    const term = proposer.requireTerm();
+    batch: ReplayBatch,
+  ): Promise<ReplayOutcome | null> {
+    const { groupId, state, time } = this.#context;
     const letter = await this.#read(topic, order.group, offset);
     if (letter === null) return 'gone';
     const before = this.#replayOf(topic, offset);
@@ -173,15 +195,14 @@ export class DeadLetters {
       `${groupId} ${physicalOffset} ${storeTimestampMs} ${before?.runId ?? ''}`,
     );
     const { copyTo, group } = order;
-    const run = { term, sender, note };
-    if (copyTo === null)
-      return this.#ownership.whileReceiving(group, () => this.#redeliver(letter, group, run));
+    const run = { batch, sender, note };
+    if (copyTo === null) return this.#redeliver(letter, group, run);
     await this.#copy(letter, copyTo, run);
     return 'replayed';
   }
 
   /** Every consumer group of the topic gets the copy. */
-  async #copy(letter: Letter, topic: string, { term, sender, note }: Run): Promise<void> {
+  async #copy(letter: Letter, topic: string, { batch, sender, note }: Run): Promise<void> {
     const context = this.#context;
     checkPlainTopic(topic);
     const origin = originTopicOf(letter.message);
@@ -189,12 +210,20 @@ export class DeadLetters {
     const message = copyOf(letter, into, sender);
     checkOldMessage(message);
     context.gate.requireRoom();
-    await storeCopy(context, this.#putBack, { term, message, into, note });
+    const { term } = batch;
+    const storing = await new StoringGroups(context).of(message, false);
+    if (storing !== context.groupId || isLiteHome(message.topic)) {
+      await batch.commit();
+      return storeCopy(context, this.#putBack, { term, message, into, note });
+    }
+    await requireTopic(context, into);
+    await batch.copy({ term, message, notes: notesOf(note), keepsOrder: false });
+    context.counters.sent++;
   }
 
-  async #redeliver(letter: Letter, group: string, run: Run): Promise<ReplayOutcome> {
-    const { proposer, replica, wake } = this.#context;
-    const { term, note } = run;
+  async #redeliver(letter: Letter, group: string, run: Run): Promise<ReplayOutcome | null> {
+    const { replica } = this.#context;
+    const { batch, note, sender } = run;
     const topic = topicOfDeath(letter);
     const original = await this.#originalOf(letter, topic);
     const isPulled = (each: string) => replica.state.pulling.queues(group, each).size > 0;
@@ -205,39 +234,29 @@ export class DeadLetters {
     const copy = replayedOf(letter.message, topic, original ?? (isUnnamed ? null : GONE_ORIGINAL));
     // A member may send its own copy to any broker group, even one in which nobody pulls the topic.
     if (isPulled(topic) || (isUnnamed && isPulled(retryTopicOf(group)))) {
-      await this.#sendAgain(term, copy, group, note);
+      await this.#sendAgain(copy, group, run);
       return 'replayed';
     }
     if (original === null) {
-      const retry = { ...run, group, copy, topic };
-      const isStored = isUnnamed && (await storeAddressed(this.#context, this.#putBack, retry));
-      return isStored ? 'replayed' : 'originalGone';
+      if (!isUnnamed) return 'originalGone';
+      await batch.commit();
+      const retry = { term: batch.term, sender, note, group, copy, topic };
+      return (await storeAddressed(this.#context, this.#putBack, retry))
+        ? 'replayed'
+        : 'originalGone';
     }
     const { queueId, queueOffset, physicalOffset } = original;
     await rewindUnseenMembers(this.#context, { group, topic, queueId }, queueOffset);
     const place = { group, topic, queueId, queueOffset, physicalOffset };
-    const result = await proposer.proposeCommand(term, {
-      kind: 'redeliver',
-      ...note,
-      ...place,
-      attempts: 0,
-    });
-    assert(result.kind === 'redelivered', 'a redelivery has its own result');
-    if (result.outcome === 'ok') wake(group, topic);
-    return OUTCOMES[result.outcome];
+    batch.redeliver({ kind: 'redeliver', ...note, ...place, attempts: 0 });
+    return null;
   }
 
   /** Gives pull consumers a copy with no failed attempts. */
-  async #sendAgain(
-    term: Term,
-    message: StoredMessage,
-    group: string,
-    note: Run['note'],
-  ): Promise<void> {
+  async #sendAgain(message: StoredMessage, group: string, { batch, note }: Run): Promise<void> {
     this.#context.gate.requireRoomForCopy(roughSizeOf(message));
     const copy = { ...message, topic: retryTopicOf(group), queueId: 0 };
-    const notes = [commandRecord({ kind: 'deadLetterCopied', ...note })];
-    await (await this.#putBack.begin({ term, message: copy, notes, keepsOrder: false })).stored;
+    await batch.copy({ term: batch.term, message: copy, notes: notesOf(note), keepsOrder: false });
   }
 
   /** The original of the dead letter, if it is still in the log and no other message has taken its position. */
@@ -295,11 +314,14 @@ export class DeadLetters {
 }
 
 /** One replay of a letter. */
-interface Run extends Pick<MarkedCopy, 'term' | 'note'> {
+interface Run extends Pick<MarkedCopy, 'note'> {
+  readonly batch: ReplayBatch;
   readonly sender: string;
 }
 
-const OUTCOMES = { ok: 'replayed', held: 'held', gone: 'originalGone' } as const;
+function notesOf(note: Run['note']) {
+  return [commandRecord({ kind: 'deadLetterCopied', ...note })];
+}
 
 function isOriginal(found: StoredMessage, letter: StoredMessage): boolean {
   return (

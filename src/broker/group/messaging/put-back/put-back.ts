@@ -38,6 +38,7 @@ import { topicNotFound } from '../../core/metadata/metadata.ts';
 import { hasOrderHere } from '../../core/metadata/order-election.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
 import type { KeyRegister } from '../once/key-register.ts';
+import { allEnded } from '../produce/proposed-sends.ts';
 
 export interface OldMessages {
   readonly term: Term;
@@ -74,7 +75,6 @@ export class PutBack {
    * @throws BrokerError, as `stored` does
    */
   async begin(old: OldMessage): Promise<{ readonly stored: Promise<unknown> }> {
-    const { metadata } = this.#context;
     const { message } = old;
     const contents = sentContentsOf(message);
     const { liteTopic, topic } = contents;
@@ -87,11 +87,36 @@ export class PutBack {
         stored.catch(reject);
       });
     }
-    const group = sendingGroupOf(message);
-    if (group === null) await this.#prepareQueue(contents, old.keepsOrder);
-    else if (topic === retryTopicOf(group)) await metadata.retryTopic(group);
-    else await metadata.deadLetterTopic(topic);
+    await this.prepare(old, contents);
     return { stored: this.#store(old, contents) };
+  }
+
+  /** Creates what the message needs, unless it is one of a lite topic. */
+  async prepare(old: OldMessage, contents = sentContentsOf(old.message)): Promise<void> {
+    const { metadata } = this.#context;
+    const group = sendingGroupOf(old.message);
+    if (group === null) await this.#prepareQueue(contents, old.keepsOrder);
+    else if (contents.topic === retryTopicOf(group)) await metadata.retryTopic(group);
+    else await metadata.deadLetterTopic(contents.topic);
+  }
+
+  /** Stores prepared messages of one term that are not held. Those of one queue are stored together or not at all. */
+  async storeAll(olds: readonly OldMessage[]): Promise<void> {
+    const byQueue = new Map<string, { topic: string; queueId: number; olds: OldMessage[] }>();
+    for (const old of olds) {
+      const { topic } = old.message;
+      const queueId = this.#queueOf(this.#configOf(topic), old, sentContentsOf(old.message));
+      const queue = byQueue.get(`${topic} ${queueId}`) ?? { topic, queueId, olds: [] };
+      byQueue.set(`${topic} ${queueId}`, queue);
+      queue.olds.push(old);
+    }
+    await allEnded(
+      [...byQueue.values()].map((queue) => {
+        const messages = queue.olds.map(({ message }) => message);
+        const notes = queue.olds.flatMap((old) => old.notes);
+        return this.append(queue, messages, { ...queue.olds[0]!, notes }); // a queue has one
+      }),
+    );
   }
 
   /** Stores messages whose queue the caller has chosen. */

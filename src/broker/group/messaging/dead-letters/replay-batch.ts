@@ -1,0 +1,65 @@
+/**
+ * The replays of one request that share a commit. The redeliveries are one proposal, and so are the copies for one queue.
+ * A refusal therefore never lets a later letter overtake an earlier one.
+ */
+
+import { assert } from '../../../../base/assert.ts';
+import type { Term } from '../../../../base/units.ts';
+import type { RedeliverCommand } from '../../../../store/state/features/dead-letters/commands.ts';
+import type { ReplayOutcome } from '../../../common/broker-api.ts';
+import { APPENDS } from '../../../common/limits/produce.ts';
+import type { GroupContext } from '../../core/context.ts';
+import { commandRecord } from '../../core/leader/proposer.ts';
+import { roughSizeOf } from '../../core/leader/record-batch.ts';
+import { allEnded } from '../produce/proposed-sends.ts';
+import type { OldMessage, PutBack } from '../put-back/put-back.ts';
+
+const OUTCOMES = { ok: 'replayed', held: 'held', gone: 'originalGone' } as const;
+
+export class ReplayBatch {
+  /** Those of the redeliveries that are committed, by the offset of the letter. */
+  readonly outcomes = new Map<number, ReplayOutcome>();
+  readonly term: Term;
+  readonly #context: GroupContext;
+  readonly #putBack: PutBack;
+  #redeliveries: RedeliverCommand[] = [];
+  #copies: OldMessage[] = [];
+  #sizeBytes = 0;
+
+  constructor(context: GroupContext, putBack: PutBack) {
+    this.term = context.proposer.requireTerm();
+    this.#context = context;
+    this.#putBack = putBack;
+  }
+
+  redeliver(command: RedeliverCommand): void {
+    this.#redeliveries.push(command);
+  }
+
+  /** @param copy for a topic that this broker group stores, and not for a lite topic */
+  async copy(copy: OldMessage): Promise<void> {
+    const sizeBytes = roughSizeOf(copy.message);
+    if (this.#sizeBytes + sizeBytes > APPENDS.jointSizeBytesMax) await this.commit();
+    await this.#putBack.prepare(copy);
+    this.#copies.push(copy);
+    this.#sizeBytes += sizeBytes;
+  }
+
+  async commit(): Promise<void> {
+    const [redeliveries, copies] = [this.#redeliveries, this.#copies];
+    [this.#redeliveries, this.#copies, this.#sizeBytes] = [[], [], 0];
+    await allEnded([this.#redeliver(redeliveries), this.#putBack.storeAll(copies)]);
+  }
+
+  async #redeliver(commands: readonly RedeliverCommand[]): Promise<void> {
+    if (commands.length === 0) return;
+    const { proposer, wake } = this.#context;
+    const results = await proposer.propose(this.term, commands.map(commandRecord));
+    for (const [at, { group, letterOffset, topic }] of commands.entries()) {
+      const result = results[at];
+      assert(result?.kind === 'redelivered', 'a redelivery has its own result');
+      this.outcomes.set(letterOffset, OUTCOMES[result.outcome]);
+      if (result.outcome === 'ok') wake(group, topic);
+    }
+  }
+}
