@@ -166,7 +166,7 @@ export class Broker {
     const deadLetterMover = new DeadLetterMover(context);
     const receiving = new ReceiveMessage(context, { ownership, retries, lite, deadLetterMover });
     this.#receive = receiving;
-    const renewer = new InvisibilityRenewer(context, receiving.suspects);
+    const renewer = new InvisibilityRenewer(context, deadLetterMover, receiving.suspects);
     const [purger, moves] = [new TopicPurger(context), new Moves(context)];
     const lost = new Declarations(context, () => moves.wake());
     const own = ownTasks(context, options, { renewer, purger, holding: this.#holding, lite });

@@ -60,6 +60,11 @@ export class DeadLetterMover {
     this.#onIdle = onIdle;
   }
 
+  /** A mover whose moves in the background are counted apart from these. */
+  withOwnRoom(onIdle: () => void): DeadLetterMover {
+    return new DeadLetterMover(this.#context, onIdle);
+  }
+
   /** Whether another move may begin in the background. */
   get hasRoom(): boolean {
     return this.#openCount < STEPS.movesMax && this.#openBytes < STEPS.movesSizeBytesMax;

@@ -29,7 +29,7 @@ import {
   handleFor,
 } from '../../core/messages/in-flight.ts';
 import {
-  DeadLetterMover,
+  type DeadLetterMover,
   type ExpiredDelivery as InFlightMessage,
   type MoveConditions,
   OUT_OF_ATTEMPTS,
@@ -54,10 +54,10 @@ export class InvisibilityRenewer implements LeaderTask {
   #sweep: Sweep | null = null;
   #waitsForRoom = false;
 
-  constructor(context: GroupContext, suspects: Suspects) {
+  constructor(context: GroupContext, deadLetterMover: DeadLetterMover, suspects: Suspects) {
     this.#context = context;
     // A mover of its own leaves the dispatchers room for their dead letters.
-    this.#deadLetterMover = new DeadLetterMover(context, () => {
+    this.#deadLetterMover = deadLetterMover.withOwnRoom(() => {
       if (this.#waitsForRoom) this.#scans.wake();
     });
     this.#suspects = suspects;
