@@ -246,3 +246,22 @@ test('at feature level 6 a skip works, unless it would take the consumer group b
   await fixture.clock.advanceSettling(3_600_000);
   deepEqual(await fixture.receive(), []);
 });
+
+test('a fixed queue is held to its count when it applies a skip', async (t) => {
+  const { a, drain, store } = await openMovedQueue(t);
+  await store('a1', 'a2');
+  await consume(a, 1);
+  const { confirm } = await planned(a, { kind: 'latest' });
+  const serve = a.broker.serve.bind(a.broker);
+  const rewinding: typeof serve = async (request, context) => {
+    if (request.kind === 'spanReset' && request.dryRun !== true) {
+      const queues = request.queues.map((each) => ({ ...each, resetTo: 0, isSkipping: false }));
+      const earlier = queues.map((each) => ({ ...each, resetId: each.resetId - 1 }));
+      await serve({ ...request, queues: earlier }, context);
+    }
+    return serve(request, context);
+  };
+  t.mock.method(a.broker, 'serve', rewinding);
+  await rejects(confirm(), { message: /would now lose 2 messages/ });
+  deepEqual(await drain(), ['a1@0', 'a2@1']);
+});

@@ -108,6 +108,8 @@ export const spanReset = defineRequest('spanReset', 1021, {
     actor: actorOfRequest(5),
     /** Answers with the counts of each queue, and changes nothing. */
     dryRun: field(6, optional(flag), { since: LEVEL_OF.plans }),
+    /** The reset is refused if it would skip more than this in the queues, apart from retries. */
+    skippedCountMax: field(7, optional(u64), { since: LEVEL_OF.plans }),
     ids: itemIds(41),
   },
   answer: answer('spansReset', 1021, {

@@ -37,7 +37,10 @@ export function watchPlan({ cluster, ledger, saw }: Stage, cause: Cause, topic: 
     if (!isQuiet && histories.flat().some(bringsBack)) return;
     const lost = lossesIn(logs, cause, topic);
     const planned = new Map<string, number>();
-    for (const each of confirmed) add(planned, each, discardedCount(each) - each.retriedCount);
+    // A member that seeks back makes the original of a confirmed retry wait again. That is no further message.
+    const hasSave = !isQuiet && histories.flat().some(isSaveOfMember);
+    for (const each of confirmed)
+      add(planned, each, discardedCount(each) - (hasSave ? each.repeatCount : each.retriedCount));
     const counts = [...new Set([...lost.keys(), ...planned.keys()])].map((key) => ({
       what: key,
       lostCount: (lost.get(key) ?? 0) - (before.get(key) ?? 0),
@@ -82,6 +85,10 @@ function commandsSince({ applied }: MemoryReplica, from: number): readonly Comma
     .slice(from)
     .flatMap(({ payload, type }) => (type === 'data' ? [...recordsOf(payload)] : []))
     .flatMap((record) => (record.kind === 'command' ? [record.command] : []));
+}
+
+function isSaveOfMember(command: Command): boolean {
+  return command.kind === 'offsetSave' && command.cause === undefined;
 }
 
 function isSkippedRetry(command: Command): boolean {

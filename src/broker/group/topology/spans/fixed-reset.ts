@@ -9,7 +9,7 @@ import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { worded } from '../../../../protocol/failures/reasons.ts';
 import { discardedCount } from '../../../../protocol/requests/discards.ts';
 import type { WithIds } from '../../../../protocol/requests/item-ids.ts';
-import { sumOfResets } from '../../../../protocol/requests/resets.ts';
+import { type ResetCounts, sumOfResets } from '../../../../protocol/requests/resets.ts';
 import type { SpanResetRequest, SpanState } from '../../../../protocol/requests/span-order.ts';
 import type { TopicLayout } from '../../../../protocol/topic-layout.ts';
 import { spanReleaseOf } from '../../../../store/state/features/placement/span-releases.ts';
@@ -27,7 +27,7 @@ import { spanResetKey } from '../../core/leader/message-locks.ts';
 import { requireSameItems } from '../../core/metadata/item-ids.ts';
 import { linksBefore } from '../../core/metadata/span-links.ts';
 import type { QueueOwnership } from '../../messaging/pull/queue-ownership.ts';
-import { countReset } from '../../messaging/pull/reset-counts.ts';
+import { countQueues, countReset } from '../../messaging/pull/reset-counts.ts';
 import {
   type Aim,
   afterOtherResets,
@@ -85,10 +85,14 @@ export async function resetFixed(
     const moves = chains.map((chain) => moveOf(chain, aims));
     const toEnd = isToEnd(request, moves, nowMs);
     const plans = moves.map((move) => planOf(move, toEnd, nowMs));
+    const skippedCounts = new Map<string, number>();
     const askSpans = (asked: readonly QueuePlan[], waves: readonly (0 | 1)[], dryRun?: true) => {
       const groupsOf = (plan: QueuePlan) => waves.flatMap((wave) => plan.waves[wave]);
-      const calls = [...new Set(asked.flatMap(groupsOf))].map((brokerGroup) =>
-        ask(context, brokerGroup, {
+      const calls = [...new Set(asked.flatMap(groupsOf))].map(async (brokerGroup) => {
+        // Among several broker groups none may refuse: the others would pass the reset on to it.
+        const skippedCountMax =
+          skippedCounts.size === 1 ? skippedCounts.get(brokerGroup) : undefined;
+        const answer = await ask(context, brokerGroup, {
           kind: 'spanReset',
           ...lane,
           queues: asked
@@ -96,9 +100,11 @@ export async function resetFixed(
             .map(({ part }) => part),
           actor: request.actor,
           ids: chains.flat().find((span) => span.brokerGroup === brokerGroup)?.ids,
-          ...(dryRun && { dryRun }),
-        }),
-      );
+          ...(dryRun ? { dryRun } : { skippedCountMax }),
+        });
+        if (dryRun) skippedCounts.set(brokerGroup, skippedCountOf(answer.queues ?? []));
+        return answer;
+      });
       return Promise.all(calls);
     };
     const answers = isCounted(request) ? await askSpans(plans, [0, 1], true) : [];
@@ -116,20 +122,31 @@ export async function resetFixed(
         !part.isSkipping || from <= part.resetTo || discardedCount(countsOf(part)) > 0,
     );
     for (const wave of request.dryRun ? [] : ([0, 1] as const)) await askSpans(due, [wave]);
-    const queues = plans.map(({ from, part }) => {
-      const { isSkipping, queueId, resetEpoch, resetTo } = part;
+    const queues = plans.map((plan) => {
+      const { queueId, resetEpoch } = plan.part;
       // A span that has begun meanwhile did not get the reset.
       if (requireLayout(context.state, lane).queues[queueId]?.open?.epoch !== resetEpoch)
         throw queueIsMoving(topic, queueId);
-      return {
-        queueId,
-        from: QueueOffset(from),
-        to: QueueOffset(isSkipping ? Math.max(from, resetTo) : resetTo),
-        ...(isCounted(request) && { plan: { ...countsOf(part), isSkipping } }),
-      };
+      return resultOf(plan, isCounted(request) ? countsOf(plan.part) : null);
     });
     return { kind: 'offsetReset', queues, leftOut: { queues: leftOut } };
   });
+}
+
+function resultOf({ from, part }: QueuePlan, counts: ResetCounts | null) {
+  const { isSkipping, queueId, resetTo } = part;
+  const to = QueueOffset(isSkipping ? Math.max(from, resetTo) : resetTo);
+  return {
+    queueId,
+    from: QueueOffset(from),
+    to,
+    ...(counts && { plan: { ...counts, isSkipping } }),
+  };
+}
+
+function skippedCountOf(counts: readonly ResetCounts[]): number {
+  const sum = sumOfResets(counts);
+  return discardedCount(sum) - sum.retriedCount;
 }
 
 /** The spans of each owned queue, oldest first. */
@@ -251,7 +268,13 @@ export async function resetSpans(
     if (queues.length === 0) return;
     const planNow = (): Plan => {
       requireCaller(signal);
-      return localPlan(context, request, queues);
+      const plan = localPlan(context, request, queues);
+      // A member may have sought back since the count.
+      const { skippedCountMax: confirmedCount } = request;
+      const count = confirmedCount === undefined ? 0 : skippedCountOf(countQueues(state, plan));
+      if (confirmedCount !== undefined && count > confirmedCount)
+        throw brokerError('discardsMore', { group, topic, count, confirmedCount });
+      return plan;
     };
     await afterOtherResets(context, request, () => applyReset(context, ownership, planNow));
   };
