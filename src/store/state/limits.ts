@@ -132,6 +132,9 @@ export const QUEUE_RUNS_MAX = 16_384;
 /** A held message that was passed on is remembered this long, for a restore from backups that end this far apart. */
 export const PASSED_KNOWN_MS = 24 * 60 * 60 * 1_000;
 
+/** Look-ups share a thread until it has this many rows to bring into memory. It reads them one after the other. */
+export const SHARED_WARM_KEYS_MAX = 64;
+
 /** See kv/row-checksums.ts. */
 export const ROW_CHECKSUMS = {
   /** Each commit gives checksums to this many old rows. They are read on the event loop, and may not be in memory. */

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { MemoryKvStore } from '../../../../test/memory/memory-kv-store.ts';
 import { KIB, MIB } from '../../../base/sizes.ts';
-import { READER_LIFE } from '../limits.ts';
+import { READER_LIFE, SHARED_WARM_KEYS_MAX } from '../limits.ts';
 import { END_KEY, FIRST_KEY } from './key-codec.ts';
 import { type KvView, ViewRevoked } from './kv-store.ts';
 import { LmdbKvStore } from './lmdb-kv-store.ts';
@@ -255,4 +255,19 @@ test('an iteration that is left open keeps no pages, and can be continued', asyn
     [...rows].map(({ key }) => key),
     ['b', 'c'],
   );
+});
+
+test('look-ups that share a thread all end, also when the database closes first', async (t) => {
+  const store = new LmdbKvStore(await temporaryDirectory(t));
+  const warmAll = async () => {
+    const all = Array.from({ length: 2 * SHARED_WARM_KEYS_MAX + 1 }, (_, at) =>
+      store.warm([`A${at}`]),
+    );
+    const ends = await Promise.allSettled(all);
+    return new Set(ends.map((end) => ('reason' in end ? end.reason.constructor : end.status)));
+  };
+  assert.deepEqual(await warmAll(), new Set(['fulfilled']));
+  const late = warmAll();
+  await store.close();
+  assert.deepEqual(await late, new Set([ViewRevoked]));
 });

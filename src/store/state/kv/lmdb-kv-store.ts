@@ -7,11 +7,12 @@
  * the device alone the boot id is the old one.
  */
 
+import { setImmediate } from 'node:timers/promises';
 import { type Key, open, type RangeOptions, type RootDatabase, type Transaction } from 'lmdb';
 import { assert } from '../../../base/assert.ts';
 import { ByteBuilder } from '../../../base/byte-builder.ts';
 import { GIB, MIB } from '../../../base/sizes.ts';
-import { AUTO_FLUSH_CHANGES, READER_LIFE, ROW_SCRUB } from '../limits.ts';
+import { AUTO_FLUSH_CHANGES, READER_LIFE, ROW_SCRUB, SHARED_WARM_KEYS_MAX } from '../limits.ts';
 import { END_KEY, FIRST_KEY, TABLE, writeBinary } from './key-codec.ts';
 import {
   type KvChanges,
@@ -109,6 +110,7 @@ export class LmdbKvStore implements KvStore {
   readonly #checksums = new ChecksumWriter();
   /** Keys that the last finished commit is proven to lack. */
   readonly #absent = new Set<KvKey>();
+  #gathered: { readonly keys: Set<KvKey>; readonly warmed: Promise<void> } | null = null;
   #scrubFrom = FIRST_KEY;
   /** Where checksums end after the last finished commit; null until the first read. */
   #knownBorder: KvKey | null = null;
@@ -181,8 +183,22 @@ export class LmdbKvStore implements KvStore {
 
   async warm(keys: readonly KvKey[]): Promise<void> {
     this.#failures.requireNone();
-    if (this.#closing === null) await this.#database.prefetch([...keys]);
+    if (keys.length > 0) await this.#prefetch(keys);
     if (this.#closing !== null) throw new ViewRevoked();
+  }
+
+  /** The calls of one turn share a job for the thread, which costs more than a row that is in memory already. */
+  #prefetch(keys: readonly KvKey[]): Promise<void> {
+    if (this.#gathered === null || this.#gathered.keys.size >= SHARED_WARM_KEYS_MAX) {
+      const all = new Set<KvKey>();
+      const warmed = setImmediate().then(async () => {
+        this.#gathered = null;
+        if (this.#closing === null) await this.#database.prefetch([...all]);
+      });
+      this.#gathered = { keys: all, warmed };
+    }
+    for (const key of keys) this.#gathered.keys.add(key);
+    return this.#gathered.warmed;
   }
 
   async commit(changes: KvChanges): Promise<void> {

@@ -1,5 +1,5 @@
 /** What two sends of one key must have in common: the expanded body, tag, keys, message group, flag and user properties. */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { verbatim, type Worded, worded } from '../../../../protocol/failures/reasons.ts';
 import { isListedIn } from '../../../../protocol/ignored-properties.ts';
 import {
@@ -96,10 +96,10 @@ function headOf({
   userFlag = 0,
   userProperties,
 }: OutgoingMessage): ContentsHead {
-  const properties = Object.entries({
-    ...withoutSpringHeaders(userProperties),
-    ...(messageGroup !== undefined && { [MESSAGE_GROUP_PROPERTY]: messageGroup }),
-  })
+  const all = withoutSpringHeaders(userProperties);
+  const properties = Object.entries(
+    messageGroup === undefined ? all : { ...all, [MESSAGE_GROUP_PROPERTY]: messageGroup },
+  )
     .filter(([name]) => !NOT_IN_HEAD.has(name))
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, value]) => ({ name, value }));
@@ -108,12 +108,15 @@ function headOf({
 
 /** Spring gives each message object a random `id` and a `timestamp`, which an application cannot set. */
 function withoutSpringHeaders(properties: OutgoingMessage['userProperties']) {
-  const { id = '', timestamp = '', ...others } = properties;
-  return UUID.test(id) && /^\d{13}$/.test(timestamp) ? others : properties;
+  const { id = '', timestamp = '' } = properties;
+  if (!UUID.test(id) || !/^\d{13}$/.test(timestamp)) return properties;
+  const { id: _id, timestamp: _timestamp, ...others } = properties;
+  return others;
 }
 
 /** The key and the message group count whatever the setting lists. */
 function countedOf({ settings }: ContentsOptions, head: ContentsHead, topic: string): ContentsHead {
+  const { keys, properties, tag, userFlag } = head;
   const listed = settings.get('once-ignored-properties', topic);
   const counts = (name: string) =>
     name === ONCE_PROPERTY.stored ||
@@ -124,13 +127,12 @@ function countedOf({ settings }: ContentsOptions, head: ContentsHead, topic: str
       TIMING.has(name) ||
       isListedIn(listed, name)
     );
-  return { ...head, properties: head.properties.filter(({ name }) => counts(name)) };
+  return { keys, tag, userFlag, properties: properties.filter(({ name }) => counts(name)) };
 }
 
 function partsOf({ keys, properties, tag, userFlag }: ContentsHead): ReadonlyMap<string, unknown> {
-  const parts = new Map<string, unknown>(
-    Object.entries({ tag, keys: keys.join(' '), flag: userFlag }),
-  );
+  const parts = new Map<string, unknown>();
+  parts.set('tag', tag).set('keys', keys.join(' ')).set('flag', userFlag);
   for (const { name, value } of properties)
     parts.set(name === MESSAGE_GROUP_PROPERTY ? 'messageGroup' : OF_PROPERTY + name, value);
   return parts;
@@ -144,5 +146,5 @@ async function digestOf(
   const head = [tag, keys, userFlag, properties.map(({ name, value }) => [name, value])];
   const sysFlag = bodyEncoding === 'gzip' ? SYS_FLAG.bodyCompressed : 0;
   const plain = await bodies.plain({ body, sysFlag });
-  return createHash('sha256').update(JSON.stringify(head)).update(plain).digest('base64url');
+  return hash('sha256', Buffer.concat([Buffer.from(JSON.stringify(head)), plain]), 'base64url');
 }

@@ -118,13 +118,14 @@ export class OwnKeys {
       const stage = stageOf(this.#context, message, hold);
       if (stage === null || (!isWaiting && message.storeTimestampMs <= afterMs)) continue;
       const holdId = holdIdIn(viewOf(record), messageLayoutAt(viewOf(record), 0)) || hold?.holdId;
-      const holder = {
-        ...receiptOf(this.#context, message, holdId),
-        stage,
-        storedMs: message.storeTimestampMs,
-        tries: stage === 'undecided' && hold !== null ? triesOf(this.#context, message, hold) : [],
-        ...(await describeContents(this.#context, contentsOf(message))),
-      };
+      const tries =
+        stage === 'undecided' && hold !== null ? triesOf(this.#context, message, hold) : [];
+      // No spreads: V8 builds such a literal on a slow path.
+      const holder = Object.assign(
+        receiptOf(this.#context, message, holdId),
+        { stage, storedMs: message.storeTimestampMs, tries },
+        await describeContents(this.#context, contentsOf(message)),
+      );
       // A restored broker group may have passed on a message again that is in a queue here.
       if (stage === 'outbound' || stage === 'passed') leaving ??= holder;
       else if (leaving === null || (!isHeld(message) && (await this.#isAlike(leaving, message))))
@@ -159,14 +160,11 @@ function receiptOf({ state }: GroupContext, message: StoredMessage, holdId: numb
   const { physicalOffset, queueId, topic } = message;
   const messageId = messageIdOf(message) ?? '';
   const name = { topic, messageId, holdId: PhysicalOffset(holdId ?? physicalOffset) };
-  const held = { ...heldPlaceOf(state, name, queueId), messageId, duplicate: true };
-  if (holdId !== undefined) return held;
-  const { recallHandle: transactionId, ...place } = held;
-  return {
-    ...place,
-    queueOffset: state.shownQueue(topic, queueId).shown(message.queueOffset),
-    transactionId,
-  };
+  const held = heldPlaceOf(state, name, queueId);
+  if (holdId !== undefined) return { ...held, messageId, duplicate: true };
+  const queueOffset = state.shownQueue(topic, queueId).shown(message.queueOffset);
+  const transactionId = held.recallHandle;
+  return { queueId, queueOffset, physicalOffset, messageId, duplicate: true, transactionId };
 }
 
 /** The name of one request, and that of one `send` call of a gRPC client, whose retries keep its id. */

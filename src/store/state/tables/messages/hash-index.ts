@@ -27,6 +27,7 @@ import {
   runSizeOf,
   termHash,
 } from './hash-runs.ts';
+import { HashTail } from './hash-tail.ts';
 import { IndexTerms, termSizeBytesAt } from './index-terms.ts';
 import { MESSAGE_LIST_UNITS_PER_CHUNK, type MessageList } from './message-list.ts';
 
@@ -45,8 +46,8 @@ export class HashIndex {
   readonly #fromRow: RowTable<typeof hashedFrom.keyColumns, typeof hashedFrom.valueColumns>;
   readonly #blockSize: number;
   #from: number;
-  /** The entries of the newest block, in order; null until they are needed. */
-  #tail: ByteBuilder | null = null;
+  /** null until it is needed. */
+  #tail: HashTail | null = null;
   /** Runs that end at or before this block have no rows. */
   #trimmedBlocks = 0;
   /** The key at which trimming continues, by level. A range from the start would pass all rows whose removal is not committed. */
@@ -118,14 +119,13 @@ export class HashIndex {
   #warmTail(): Promise<void> {
     const { next } = this.#messageList;
     const numbers: number[] = [];
-    for (let at = next - (next % this.#blockSize); at < next; at += MESSAGE_LIST_UNITS_PER_CHUNK)
-      numbers.push(at);
+    for (let at = this.#sealedEnd; at < next; at += MESSAGE_LIST_UNITS_PER_CHUNK) numbers.push(at);
     return this.#messageList.warm(numbers);
   }
 
   async #warmRuns(hash: number): Promise<void> {
     const shape = this.#shape;
-    let ranges = [{ from: this.#floor, to: this.#messageList.next }];
+    let ranges = [{ from: this.#floor, to: this.#sealedEnd }];
     for (let level = shape.topLevel; level >= 0; level--) {
       const size = runSizeOf(shape, level);
       const runs = ranges.flatMap(({ from, to }) => {
@@ -146,9 +146,9 @@ export class HashIndex {
     const { next } = this.#messageList;
     if (next <= this.#from) return;
     const shape = this.#shape;
-    const { view, length } = this.#tailBefore(next);
-    const sealedEnd = next - (next % this.#blockSize);
-    yield* this.#matches(view, length, sealedEnd, hash, before);
+    const sealedEnd = this.#sealedEnd;
+    for (const message of this.#tailBefore(next).messagesOf(hash))
+      if (sealedEnd + message >= this.#floor) yield sealedEnd + message;
     const size = runSizeOf(shape, shape.topLevel);
     for (let run = Math.floor(next / size); (run + 1) * size > this.#floor; run--) {
       yield* this.#numbersIn(shape.topLevel, run, hash, Math.min(sealedEnd, before));
@@ -180,9 +180,14 @@ export class HashIndex {
     return Math.max(this.#from, this.#messageList.first);
   }
 
-  #tailBefore(end: number): ByteBuilder {
+  get #sealedEnd(): number {
+    const { next } = this.#messageList;
+    return next - (next % this.#blockSize);
+  }
+
+  #tailBefore(end: number): HashTail {
     if (this.#tail !== null) return this.#tail;
-    this.#tail = new ByteBuilder();
+    this.#tail = new HashTail();
     const terms = new IndexTerms();
     for (
       let number = Math.max(this.#floor, end - (end % this.#blockSize));
@@ -194,19 +199,19 @@ export class HashIndex {
     return this.#tail;
   }
 
-  #add(tail: ByteBuilder, number: number, topicNumber: number, terms: IndexTerms): void {
+  #add(tail: HashTail, number: number, topicNumber: number, terms: IndexTerms): void {
     const { view, length } = terms.encoded;
     const message = number % this.#blockSize;
     for (let at = 0; at < length; at += termSizeBytesAt(view, at)) {
       if (!terms.isHashed(at)) continue;
       const hash = termHash(topicNumber, view, at, termSizeBytesAt(view, at));
-      tail.u32(hash).u32(message);
+      tail.entries.u32(hash).u32(message);
     }
   }
 
-  #seal(tail: ByteBuilder, block: number): void {
+  #seal(tail: HashTail, block: number): void {
     const row = new ByteBuilder();
-    for (const [bucket, entries] of byBucket(tail, this.#shape).entries()) {
+    for (const [bucket, entries] of byBucket(tail.entries, this.#shape).entries()) {
       for (const [hash, list] of this.#moveRare(entries, row, block)) {
         if (list.length <= this.#shape.entriesPerHashMax * ENTRY_SIZE_BYTES) {
           row.copy(list.view, 0, list.length);
@@ -291,7 +296,7 @@ export class HashIndex {
     const key = runRowKey(level, run, bucketOf(this.#shape, level, hash));
     if (level === LIST_LEVEL) yield key;
     const row = this.#overlay.get(key);
-    if (row !== null) yield* this.#matches(viewOf(row), row.length, run * size, hash, sealedEnd);
+    if (row !== null) yield* this.#matches(viewOf(row), run * size, hash, sealedEnd);
     if (row !== null || level === 0 || level === LIST_LEVEL) return;
     const fanOut = 2 ** this.#shape.fanOutBits;
     for (let child = fanOut - 1; child >= 0; child--) {
@@ -300,8 +305,12 @@ export class HashIndex {
   }
 
   /** The entries of one hash ascend within a row. */
-  *#matches(row: DataView, sizeBytes: number, start: number, hash: number, end: number): Walk {
-    for (let at = matchBefore(row, sizeBytes, hash); at >= 0; at = matchBefore(row, at, hash)) {
+  *#matches(row: DataView, start: number, hash: number, end: number): Walk {
+    for (
+      let at = matchBefore(row, row.byteLength, hash);
+      at >= 0;
+      at = matchBefore(row, at, hash)
+    ) {
       const message = row.getUint32(at + MESSAGE_AT);
       if (message >= LIST_FLAG) {
         const block = (start + message - LIST_FLAG) / this.#blockSize;

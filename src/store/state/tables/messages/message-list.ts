@@ -142,7 +142,9 @@ export class MessageList {
   /** Brings the chunks of these messages into memory, on another thread. @throws ViewRevoked */
   warm(numbers: readonly number[]): Promise<void> {
     const chunks = new Set(numbers.map((each) => Math.floor(each / MESSAGE_LIST_UNITS_PER_CHUNK)));
-    return this.#overlay.warm([...chunks].map(messageListChunkKey));
+    const isCold = (chunk: number) =>
+      chunk !== this.#tail?.number && this.#chunks.get(chunk) === undefined;
+    return this.#overlay.warm([...chunks].filter(isCold).map(messageListChunkKey));
   }
 
   /** Warms what `numberAt` and `numberAfter` read if their result is the first message that passes. @throws ViewRevoked */
