@@ -91,10 +91,18 @@ export class ReadableBodies {
     return { plain, isNextDamaged: plain.length < expanded.length };
   }
 
-  #expandFor(reader: Reader, bodies: readonly Uint8Array[]): Promise<readonly ExpandedBody[]> {
+  /** Like `verify`, for bodies that go out as they are stored. */
+  async check(bodies: readonly Uint8Array[]) {
+    const checked = await this.#expandFor('classic', bodies, true);
+    const validCount = checked.filter(({ form }) => form === 'plain').length;
+    return { validCount, isNextDamaged: validCount < checked.length };
+  }
+
+  #expandFor(reader: Reader, bodies: readonly Uint8Array[], dropsBytes = false) {
     const plainSizeBytesMax =
       reader === 'grpc' ? EXPANDING.grpcBodySizeBytesMax : EXPANDED_SIZE_BYTES_MAX;
-    return this.#expand({ bodies, plainSizeBytesMax, roomBytes: CONSUME_LIMITS.batchSizeBytesMax });
+    const roomBytes = CONSUME_LIMITS.batchSizeBytesMax;
+    return this.#expand({ bodies, dropsBytes, plainSizeBytesMax, roomBytes });
   }
 }
 

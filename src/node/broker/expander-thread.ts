@@ -7,16 +7,15 @@ import {
   expandBodies,
 } from '../../protocol/compression/compressed-body.ts';
 import { ZSTD_TIMEOUT_MS } from '../../protocol/compression/zstd-frame.ts';
+import { packed } from './packed-bodies.ts';
 
 const US_PER_MS = 1_000;
 
 parentPort?.on('message', (expansion: Expansion) => {
-  // Copies, because a view of pooled memory cannot be transferred.
-  const own = expand(expansion).map(({ body, form }) => ({ body: new Uint8Array(body), form }));
-  parentPort?.postMessage(
-    own,
-    own.map(({ body }) => body.buffer),
-  );
+  const expanded = expand(expansion);
+  const { buffer, bodies } = packed(expanded.map(({ body }) => body));
+  const own = expanded.map(({ form }, at) => ({ body: bodies[at], form }));
+  parentPort?.postMessage(own, [buffer]);
 });
 
 /**

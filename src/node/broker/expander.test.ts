@@ -29,3 +29,14 @@ test('more bodies than may wait for the thread are refused', async () => {
   const bodies = new Array(EXPANDING.waitingSizeBytesMax / MIB + 1).fill(new Uint8Array(MIB));
   await rejects(expand({ ...LIMITS, bodies }), { code: 'busy' });
 });
+
+test('bodies come back in their order, and without bytes if they are only checked', async () => {
+  const expand = threadExpander({ error: () => {} });
+  const bodies = [deflateSync('a'), deflateSync('bc'), deflateSync('d').subarray(0, -1)];
+  const shown = async (dropsBytes: boolean) =>
+    (await expand({ ...LIMITS, bodies, dropsBytes })).map(
+      ({ body, form }) => `${form} ${Buffer.from(body)}`,
+    );
+  deepEqual(await shown(false), ['plain a', 'plain bc', 'damaged ']);
+  deepEqual(await shown(true), ['plain ', 'plain ', 'damaged ']);
+});

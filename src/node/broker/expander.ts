@@ -10,6 +10,7 @@ import { THREAD_OPTIONS } from '../../io/node/thread-options.ts';
 import type { ExpandedBody, Expansion } from '../../protocol/compression/compressed-body.ts';
 import { brokerError } from '../../protocol/failures/errors.ts';
 import type { Logger } from '../process/logger.ts';
+import { packed } from './packed-bodies.ts';
 
 interface Waiting {
   readonly resolve: (expanded: readonly ExpandedBody[]) => void;
@@ -43,12 +44,8 @@ class ExpanderThread {
       });
     }
     this.#worker ??= this.#start();
-    // Posting a view would copy all the memory that it is a view of.
-    const bodies = expansion.bodies.map((body) => new Uint8Array(body));
-    this.#worker.postMessage(
-      { ...expansion, bodies },
-      bodies.map(({ buffer }) => buffer),
-    );
+    const { buffer, bodies } = packed(expansion.bodies);
+    this.#worker.postMessage({ ...expansion, bodies }, [buffer]);
     this.#worker.ref();
     this.#waitingBytes += sizeBytes;
     try {

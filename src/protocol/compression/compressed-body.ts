@@ -22,6 +22,7 @@ export const EXPANDED_SIZE_BYTES_MAX = 8 * MIB;
 /** A zlib body that is too large to expand is still verified, up to this size: about a second of CPU time. */
 export const VERIFIED_SIZE_BYTES_MAX = 256 * MIB;
 
+const NO_BYTES = new Uint8Array(0);
 const GZIP_MAGIC = [0x1f, 0x8b] as const;
 
 export type Compression = 'gzip' | 'zlib' | 'lz4' | 'zstd';
@@ -97,7 +98,7 @@ function inflateStreams(body: Uint8Array, sizeBytesMax: number): Uint8Array | 'b
     parts.push(buffer);
     rest = rest.subarray(engine.bytesWritten);
   }
-  return concatBytes(parts);
+  return parts.length === 1 ? parts[0]! : concatBytes(parts);
 }
 
 /** Expands the first stream, which is all that clients read, on zlib's own threads, and keeps none of it. */
@@ -122,6 +123,8 @@ export interface Expansion {
   readonly roomBytes: number;
   /** A larger body is compressed again, as gzip. */
   readonly plainSizeBytesMax: number;
+  /** The caller needs only the forms, so the results have no bytes. */
+  readonly dropsBytes?: boolean;
 }
 
 export interface ExpandedBody {
@@ -139,7 +142,7 @@ export interface ExpansionTime {
 
 /** @returns the first bodies, as many as fit in the room and the time; none if the first one is beyond a limit */
 export function expandBodies(
-  { bodies, plainSizeBytesMax, roomBytes }: Expansion,
+  { bodies, dropsBytes = false, plainSizeBytesMax, roomBytes }: Expansion,
   { isLate = () => false, timeoutMs }: ExpansionTime = {},
 ): readonly ExpandedBody[] {
   const expanded: ExpandedBody[] = [];
@@ -147,10 +150,11 @@ export function expandBodies(
   for (const body of bodies) {
     const sizeBytesMax = expanded.length === 0 ? EXPANDED_SIZE_BYTES_MAX : leftBytes;
     const plain = tryExpand(body, sizeBytesMax, timeoutMs);
-    if (plain === 'damaged') expanded.push({ body: new Uint8Array(0), form: plain });
+    if (plain === 'damaged') expanded.push({ body: NO_BYTES, form: plain });
     if (typeof plain === 'string') break;
     const isLarge = plain.length > plainSizeBytesMax;
-    expanded.push({ body: isLarge ? gzipSync(plain) : plain, form: isLarge ? 'gzip' : 'plain' });
+    const kept = dropsBytes ? NO_BYTES : isLarge ? gzipSync(plain) : plain;
+    expanded.push({ body: kept, form: isLarge ? 'gzip' : 'plain' });
     leftBytes -= plain.length;
     if (leftBytes <= 0 || isLate()) break;
   }

@@ -1,12 +1,15 @@
 /** Converts log records for RocketMQ 4 clients: a body that they can decompress, and the properties of a delivery. */
-import { concatBytes, viewOf } from '../../../base/bytes.ts';
-import type { QueueOffset } from '../../../base/units.ts';
+import { concatBytes, readU64, viewOf } from '../../../base/bytes.ts';
+import { QueueOffset } from '../../../base/units.ts';
 import { verifyZlib } from '../../../protocol/compression/compressed-body.ts';
 import {
+  decodeMessageRecord,
   decodeMessageRecords,
+  emptyLayout,
   encodePlacedRecord,
   isBodyCompressed,
   messageLayoutAt,
+  QUEUE_OFFSET_AT,
   type StoredMessage,
   SYS_FLAG_AT,
 } from '../../../protocol/message/message-record.ts';
@@ -25,25 +28,30 @@ export async function readablePull(
   environment: Environment,
   context: CallContext,
 ): Promise<Pulled> {
-  const { bodies, clusterName, gateway, storeHost } = environment;
-  if (group !== TOOLS_GROUP && !hasCompressedBody(pulled.records))
-    return { ...pulled, records: asDelivered(pulled.records, clusterName) };
-  const messages = decodeMessageRecords(pulled.records);
-  const after = (count: number): QueueOffset => messages[count]?.queueOffset ?? pulled.nextOffset;
-  let fitting = await verified(await bodies.fit(messages, 'classic'), environment);
-  const [first] = messages;
-  if (first !== undefined && fitting.length === 0) {
-    if (becomesDeadLetter(group, first.topic, environment)) {
-      const place = { physicalOffset: first.physicalOffset, groupNumber: pulled.groupNumber };
+  const { clusterName, gateway } = environment;
+  const readable = await converted(pulled.records, group, environment);
+  let records = await verified(readable, environment);
+  if (records.length === 0 && readable.length > 0) {
+    const { physicalOffset, topic } = decodeMessageRecord(readable);
+    if (becomesDeadLetter(group, topic, environment)) {
+      const place = { physicalOffset, groupNumber: pulled.groupNumber };
       await ask(gateway, { ...GIVE_UP, group, ...place }, context);
-      return { ...pulled, outcome: 'passed', records: new Uint8Array(0), nextOffset: after(1) };
+      return { ...pulled, outcome: 'passed', records, nextOffset: offsetAfter(pulled, 1) };
     }
-    fitting = [unmarked(first)];
+    records = unmarkedAt(readable, 0);
   }
+  const nextOffset =
+    records === pulled.records ? pulled.nextOffset : offsetAfter(pulled, startsOf(records).length);
+  return { ...pulled, records: asDelivered(records, clusterName), nextOffset };
+}
+
+/** @returns the same bytes if no record has to change; else the first records, as many as fit */
+async function converted(records: Uint8Array, group: string, { bodies, storeHost }: Environment) {
+  if (group !== TOOLS_GROUP && !compressedIn(records).some(isForeignBody)) return records;
+  const fitting = await bodies.fit(decodeMessageRecords(records), 'classic');
   // Tools call a message consumed only if its store host is the master, from which they pull.
   const shown = group === TOOLS_GROUP ? fitting.map((each) => ({ ...each, storeHost })) : fitting;
-  const records = asDelivered(concatBytes(shown.map(encodePlacedRecord)), clusterName);
-  return { ...pulled, records, nextOffset: after(fitting.length) };
+  return concatBytes(shown.map(encodePlacedRecord));
 }
 
 const GIVE_UP = {
@@ -73,27 +81,65 @@ export function becomesDeadLetter(
  *
  * @returns none if the first is too large, and cannot be verified
  */
-async function verified(messages: readonly StoredMessage[], { bodies }: Environment) {
-  const compressed = messages.filter(isBodyCompressed);
-  if (compressed.length === 0) return messages;
+async function verified(records: Uint8Array, { bodies }: Environment): Promise<Uint8Array> {
+  const compressed = compressedIn(records);
+  if (compressed.length === 0) return records;
   // `fit` has failed to expand it. Go, C++ and older Java clients read only zlib.
-  if (compressed.some((each) => isForeign(each, 'classic'))) return [];
-  const { plain, isNextDamaged } = await bodies.verify(compressed.map(({ body }) => body));
-  const next = compressed[plain.length];
-  if (next === undefined) return messages;
-  const before = messages.slice(0, messages.indexOf(next));
-  if (isNextDamaged) return [...before, unmarked(next)];
+  if (compressed.some(isForeignBody)) return new Uint8Array(0);
+  const { validCount, isNextDamaged } = await bodies.check(compressed.map(({ body }) => body));
+  const next = compressed[validCount];
+  if (next === undefined) return records;
+  const before = records.subarray(0, next.at);
+  if (isNextDamaged) return concatBytes([before, unmarkedAt(records, next.at)]);
   // The bodies before it may have used up room or time, so the next pull tries again.
   if (before.length > 0) return before;
   const verdict = await verifyZlib(next.body);
-  return verdict === 'beyondLimit' ? [] : [verdict === 'valid' ? next : unmarked(next)];
+  if (verdict === 'damaged') return unmarkedAt(records, 0);
+  return records.subarray(0, verdict === 'valid' ? next.sizeBytes : 0);
+}
+
+interface Compressed extends Pick<StoredMessage, 'body' | 'sysFlag'> {
+  /** The place and size of its record. */
+  readonly at: number;
+  readonly sizeBytes: number;
 }
 
 /** Runs on every pull, so it does not decode the records. */
-function hasCompressedBody(records: Uint8Array): boolean {
+function compressedIn(records: Uint8Array): readonly Compressed[] {
   const view = viewOf(records);
-  for (let at = 0; at < records.length; at += messageLayoutAt(view, at).sizeBytes) {
-    if (isBodyCompressed({ sysFlag: view.getInt32(at + SYS_FLAG_AT) })) return true;
+  const compressed: Compressed[] = [];
+  for (const at of startsOf(records)) {
+    const sysFlag = view.getInt32(at + SYS_FLAG_AT);
+    if (!isBodyCompressed({ sysFlag })) continue;
+    const { bodyAt, bodySizeBytes, sizeBytes } = messageLayoutAt(view, at);
+    const body = records.subarray(bodyAt, bodyAt + bodySizeBytes);
+    compressed.push({ at, sizeBytes, body, sysFlag });
   }
-  return false;
+  return compressed;
+}
+
+function isForeignBody(compressed: Compressed): boolean {
+  return isForeign(compressed, 'classic');
+}
+
+const layout = emptyLayout();
+
+function startsOf(records: Uint8Array): readonly number[] {
+  const view = viewOf(records);
+  const starts: number[] = [];
+  for (let at = 0; at < records.length; at += messageLayoutAt(view, at, layout).sizeBytes)
+    starts.push(at);
+  return starts;
+}
+
+/** Where the next pull begins if the client gets only this many records. */
+function offsetAfter({ nextOffset, records }: Pulled, count: number): QueueOffset {
+  const at = startsOf(records)[count];
+  return at === undefined
+    ? nextOffset
+    : QueueOffset(readU64(viewOf(records), at + QUEUE_OFFSET_AT));
+}
+
+function unmarkedAt(records: Uint8Array, at: number): Uint8Array {
+  return encodePlacedRecord(unmarked(decodeMessageRecord(records, at)));
 }
