@@ -186,6 +186,7 @@ const SENDS: readonly Case[] = [
       return async () => {};
     },
   }),
+  ...sends('N producers', 20, PROTOCOLS, (count, at) => ({ producer: 1 + (at % count) })),
   ...sends(
     'N topics, and a producer for every 2.5',
     50,

@@ -38,6 +38,7 @@ export async function measureFeatures(owner: Owner, plan: FeaturesPlan): Promise
   }
   const cells = new Map<string, Map<string, string>>();
   for (const each of chosen) {
+    const beganMs = performance.now();
     const sizes = [await each.prepare(scene, each.size), await each.prepare(scene, 10 * each.size)];
     const all = [baselines.get(baselineOf(each))!, ...sizes];
     const rounds: number[][] = all.map(() => []);
@@ -46,8 +47,9 @@ export async function measureFeatures(owner: Owner, plan: FeaturesPlan): Promise
       for (const [at, prepared] of all.entries()) rounds[at]!.push(await microsOf(prepared));
     const [plain = 0, ...micros] = rounds.map((figures) => medianBy(figures, (figure) => figure));
     const cell = micros.map((figure) => cellOf(figure / plain)).join(' / ');
+    const seconds = cellOf((performance.now() - beganMs) / 1_000);
     progress(
-      `${titleOf(each)} ${each.via}: ${cell}; µs: ${[plain, ...micros].map(cellOf).join(' ')}`,
+      `${titleOf(each)} ${each.via}: ${cell}; µs: ${[plain, ...micros].map(cellOf).join(' ')}; ${seconds} s`,
     );
     const row = cells.get(titleOf(each)) ?? new Map<string, string>();
     cells.set(titleOf(each), row.set(columnOf(each), cell));

@@ -198,7 +198,7 @@ const SYSTEM_FLAG = { zlib: 0x301, prepared: 4, commit: 8 } as const;
 export class ClassicPort implements Port {
   readonly #port: number;
   readonly #clients = new Map<number, Promise<ClassicClient>>();
-  #sendCount = 0;
+  readonly #lastQueueIds = new Map<string, number>();
 
   constructor(leaderAddress: string) {
     this.#port = Number(leaderAddress.split(':').at(-1));
@@ -210,7 +210,9 @@ export class ClassicPort implements Port {
     const client = this.#clients.get(producer) ?? ClassicClient.connect(this.#port);
     this.#clients.set(producer, client);
     const f = (isCompressed ? SYSTEM_FLAG.zlib : 0) | (isTransaction ? SYSTEM_FLAG.prepared : 0);
-    const fields = { a: 'bench', b: topic, e: this.#sendCount++ % QUEUE_COUNT, f, g: Date.now() };
+    const e = ((this.#lastQueueIds.get(topic) ?? 0) + 1) % QUEUE_COUNT;
+    this.#lastQueueIds.set(topic, e);
+    const fields = { a: 'bench', b: topic, e, f, g: Date.now() };
     const answer = await (batch.length === 1
       ? ask(
           await client,
@@ -243,6 +245,7 @@ export class ClassicPort implements Port {
     const heartbeat = { clientID: randomUUID(), consumerDataSet: [member] };
     await ask(client, REQUEST.heartbeat, {}, JSON.stringify(heartbeat));
     let leftCount = count;
+    const retryTopicExists = new AbortController();
     const pullFrom = async (name: string, queueId: number) => {
       for (let queueOffset = '0'; leftCount > 0; ) {
         const pulled = await client.request(REQUEST.pullMessage, {
@@ -266,11 +269,13 @@ export class ClassicPort implements Port {
           const sendBack = (offset: string) =>
             ask(client, REQUEST.consumerSendMessageBack, { group, offset, delayLevel: 1 });
           await Promise.all(offsets.map(sendBack));
+          if (offsets.length > 0) retryTopicExists.abort();
         } else leftCount -= offsets.length;
       }
     };
     const pulling = Array.from({ length: QUEUE_COUNT }, (_, queueId) => pullFrom(topic, queueId));
-    if (failsOnce) pulling.push(pullFrom(retryTopic, 0));
+    if (failsOnce)
+      pulling.push(once(retryTopicExists.signal, 'abort').then(() => pullFrom(retryTopic, 0)));
     await Promise.race(pulling).finally(() => client.close());
     await Promise.all(pulling);
   }
