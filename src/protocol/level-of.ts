@@ -103,6 +103,8 @@ export const LEVEL_OF = {
   formerEnds: 7,
   /** Rows of derived state have checksums, with which 0.6.0 cannot read them. */
   rowChecksums: 7,
+  /** A broker group says when it has told another of all its subscriptions. */
+  allTold: 7,
   /** The check `keptRoutes`. */
   keptRoutes: 7,
   /** Retention keeps what consumer groups are owed, and carries a small remainder forward (ADR-35). */

@@ -357,6 +357,24 @@ test('in a re-created topic, a position beyond the end of every deleted one is a
   equal(await pullOfNew(STORED_COUNT + 1), STORED_COUNT + 2);
 });
 
+test('in a re-created topic, a checkpoint counts as far as a member that places itself has read', async (t) => {
+  const site = await open(t);
+  const paused = await classic(site, 0);
+  await paused.pull(0);
+  await site.serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
+  await store(site, SAVED);
+  await takeUp(site);
+  await store(site);
+  const restartAt = async (offset: number) => (await classic(site, 0)).pull(offset);
+  equal(await restartAt(CHECKPOINT), SAVED, 'nobody has got the messages before it');
+  const job = await classic(site, 0);
+  for (let at = SAVED; at < CHECKPOINT; at++) await job.pull(at);
+  equal(await restartAt(CHECKPOINT + 1), SAVED);
+  equal(await paused.pull(CHECKPOINT), SAVED, 'it is known from the deleted topic');
+  equal(await (await classic(site)).pull(CHECKPOINT), SAVED, 'it only resumes');
+  equal(await restartAt(CHECKPOINT), CHECKPOINT + 1);
+});
+
 test('a position that a deleted topic had in another broker group is no checkpoint', async (t) => {
   const { a, b, groups, pull, save, storeAt } = await openFixed(t);
   await storeAt(a, 2);

@@ -1,7 +1,9 @@
 /** What operators choose about lite topics: one subscriber or many, and how long a quiet one is kept. */
+
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LiteLostRequest, LiteSyncRequest } from '../../src/broker/common/broker-api.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 
 const HOME = `%LITE%${TOPIC}`;
@@ -189,4 +191,17 @@ test('a push consumer gets each lite topic in an answer of its own, and a simple
     ids(await fixture.receive({ clientId, isLite: true, autoRenew: clientId === 'push' })).sort();
   deepEqual([await poll('push'), await poll('push')].sort(), [['a'], ['b']]);
   deepEqual(await poll('simple'), ['c', 'd']);
+});
+
+test('a push consumer of a FIFO group gets each message group in an answer of its own', async () => {
+  const fixture = await openBroker();
+  for (const name of 'abc') await fixture.send({ messageId: name, messageGroup: name });
+  const countOf = async (group: string, fifo: boolean, autoRenew: boolean) => {
+    const put = encodeCommandRecord({ kind: 'groupPut', group, maxAttempts: 3, fifo, atMs: 0 });
+    await fixture.replica.propose({ records: put, messageRecordAt: [] });
+    return (await fixture.receive({ group, autoRenew })).length;
+  };
+  equal(await countOf('fifo-push', true, true), 1);
+  equal(await countOf('fifo-simple', true, false), 3);
+  equal(await countOf('push', false, true), 3);
 });

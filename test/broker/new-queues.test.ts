@@ -2,7 +2,9 @@
 
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { QueueOffset } from '../../src/base/units.ts';
 import { BrokerError } from '../../src/broker/common/broker-api.ts';
+import { SUBSCRIPTION_SYNC } from '../../src/broker/common/limits/cluster.ts';
 import { PULL_LIMITS, READERS } from '../../src/broker/common/limits/pull.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
@@ -262,5 +264,38 @@ for (const options of [{ consumeFromWhere: TIME }, BROADCASTING]) {
     equal(numberIn(await other.askOffset(), 'offset'), 0);
     lost.delete('formerQueues');
     deepEqual(await (await start(client, clock.wallMs(), options)).consume(), ['after']);
+  });
+}
+
+for (const options of [{ consumeFromWhere: LAST }, { consumeFromWhere: TIME }, BROADCASTING]) {
+  test(`${Object.values(options)}: while a broker group is down, a new reader gets what was stored since that last had told all`, async (t) => {
+    const { a, c, clock, create, groups, run, send } = await aCluster(t);
+    await create(1, false);
+    const [atA, atC] = [await openClassicAt(t, a), await openClassicAt(t, c)];
+    await send(c, { messageId: 'purged' });
+    await run();
+    await purge(c);
+    await send(c, { messageId: 'old' });
+    await run(2 * SUBSCRIPTION_SYNC.checkPeriodMs);
+    // It answers, but cannot tell of the subscription that it takes.
+    groups.intercept = async ({ from, request }, pass) => {
+      if (from === a.groupId && request.kind === 'subscriptionsTell')
+        throw new BrokerError('timeout', 'It is cut off.');
+      return pass();
+    };
+    await (await start(await atA(), clock.wallMs(), options)).consume();
+    await run();
+    await send(c, { messageId: 'owed' });
+    await run(2 * SUBSCRIPTION_SYNC.checkPeriodMs);
+    a.isSilent = true;
+    for (const group of [GROUP, 'new']) {
+      const client = await atC();
+      await new ClassicMember(client, { ...options, group }).heartbeat();
+      const member = await start(client, clock.wallMs(), { ...options, group });
+      deepEqual(await member.consume(), ['owed']);
+    }
+    const ahead = { kind: 'pull', group: 'third', topic: TOPIC, queueId: 0, member: 'm' } as const;
+    const limits = { filter: { tags: [] }, countMax: 1, waitMs: 0, queueOffset: QueueOffset(3) };
+    await rejects(c.call({ ...ahead, ...limits }), { code: 'busy' });
   });
 }

@@ -1,7 +1,7 @@
 /** A member sends its own copy of a failed message to any broker group. A restore of one of them must not lose the message. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { ids, outgoing, TOPIC } from './broker-fixture.ts';
+import { GROUP, ids, outgoing, TOPIC } from './broker-fixture.ts';
 import type { BrokerGroup } from './groups-fixture.ts';
 import { aCluster, moveTo, retire } from './move-scene.ts';
 import { finished } from './moved-scene.ts';
@@ -87,6 +87,23 @@ test('no copy is stored while a broker group is silent, even if another has an e
   b.isSilent = true;
   await rejects(sendCopy(c), { code: 'busy', message: /broker-b/ });
   deepEqual(storing(), []);
+});
+
+test('an orderly member gets past a failed message while another broker group is silent', async (t) => {
+  const { a, b, c, groups, member, storing } = await open(t);
+  const lock = { group: GROUP, topic: TOPIC, queueIds: [0], clientId: 'orderly', isLocked: true };
+  await b.serve({ kind: 'queueLock', ...lock }, 'queuesLocked');
+  const message = await member.takeOne(TOPIC);
+  await member.save(TOPIC, 0);
+  c.isSilent = true;
+  const sendCopy = (body: Uint8Array) => {
+    const copy = outgoing({ messageId: 'failing', bornTimestampMs: 1, body });
+    return finished(groups, new PullingMember(a).fail(message, { copy, isGivenUp: true }));
+  };
+  await rejects(sendCopy(Buffer.from('another message')), { code: 'busy', message: /broker-c/ });
+  deepEqual(storing(), []);
+  equal(await sendCopy(message.body), true);
+  equal((await member.letters()).length, 1);
 });
 
 test('a broker group without a part of the fixed topic may be silent', async (t) => {

@@ -75,7 +75,10 @@ test('a topic that clients have created counts a stopped consumer in every broke
   // A broker group without the topic is not told again and again.
   groups.calls.length = 0;
   await run(60_000);
-  equal(groups.calls.filter(({ request }) => request.kind === 'subscriptionsTell').length, 0);
+  const told = groups.calls.filter(
+    ({ request }) => request.kind === 'subscriptionsTell' && request.askedBy === undefined,
+  );
+  equal(told.length, 0);
   // It asks when it gets the topic, until it has an answer.
   a.isSilent = true;
   b.isSilent = true;

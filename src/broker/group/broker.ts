@@ -170,9 +170,9 @@ export class Broker {
     const [purger, moves] = [new TopicPurger(context), new Moves(context)];
     const lost = new Declarations(context, () => moves.wake());
     const own = ownTasks(context, options, { renewer, purger, holding: this.#holding, lite });
-    const ofCatalogue = options.joinsCatalogue
-      ? [catalogue, ...moves.tasks, ...lost.tasks, new SubscriptionSync(context)]
-      : [];
+    const sync = new SubscriptionSync(context);
+    const shared = [catalogue, ...moves.tasks, ...lost.tasks, sync];
+    const ofCatalogue = options.joinsCatalogue ? shared : [];
     this.#tasks = [...own, retries, pulling.foreignCopies, this.archive, ...ofCatalogue];
 
     const sending = { ...context, claims, lite, meters: this.meters, keys: putBack.keys };
@@ -185,7 +185,7 @@ export class Broker {
       ...inboundHandlers(context, putBack.keys),
       ...transactionHandlers(context),
       ...consumeHandlers(context, { receiving, deadLetterMover, deadLetters, renewer }),
-      ...spanHandlers(context, pulling.ownership),
+      ...spanHandlers(context, pulling.ownership, sync),
       ...pulling.handlers(),
       ...pulling.retryHandlers(),
       ...this.#followerReads.handlers(),

@@ -1,7 +1,7 @@
 /** What broker groups ask each other so that a retry reaches the consumers that its consumer group has now. */
 import { LEVEL_OF } from '../level-of.ts';
 import { field, flag, text } from '../wire/record-fields.ts';
-import { body, listOf } from './call-fields.ts';
+import { body, listOf, optional } from './call-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
 
 /** How a consumer group has consumed from the asked broker group in the last minute. */
@@ -23,6 +23,10 @@ export const copySource = defineRequest('copySource', 2007, {
   needs: 'operator',
   since: LEVEL_OF.copySources,
   fields: { group: field(1, text), record: field(2, body) },
-  answer: answer('copySource', 2007, { isSource: field(1, flag) }),
+  answer: answer('copySource', 2007, {
+    isSource: field(1, flag),
+    /** An orderly consumer group has not finished a message with this id and body here. */
+    isBlocked: field(2, optional(flag)),
+  }),
   routeBy: 'namedGroup',
 });

@@ -150,9 +150,14 @@ export const subscriptionsTell = defineRequest('subscriptionsTell', 1070, {
     subscriptions: field(1, list(subscription)),
     /** Clients have created these in the caller's broker group, which asks to be told of their consumers. */
     wantedTopics: field(2, optional(listOf(text))),
+    /** The caller's broker group, if it wants `hasToldAll`. */
+    askedBy: field(3, optional(text), { since: LEVEL_OF.allTold }),
   },
   /** `missed` has the positions of the subscriptions that must be sent again. */
-  answer: answer('subscriptionsTold', 1070, { missed: field(1, u32List) }),
+  answer: answer('subscriptionsTold', 1070, {
+    missed: field(1, u32List),
+    hasToldAll: field(2, optional(flag)),
+  }),
   routeBy: 'namedGroup',
 });
 

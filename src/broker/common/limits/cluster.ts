@@ -40,6 +40,10 @@ export const SUBSCRIPTION_SYNC = {
   pauseShare: 0.05,
   pauseMsMin: 500,
   pauseMsMax: 30_000,
+  /** How often a leader asks whether it has been told all. It bounds how early a new consumer starts during an outage. */
+  checkPeriodMs: 15_000,
+  /** The queues of deleted topics that are examined for that answer. With more, it is no. */
+  formerQueuesMax: 10_000,
 } as const;
 
 export const GATEWAY_LIMITS = {

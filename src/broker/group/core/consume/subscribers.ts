@@ -36,6 +36,8 @@ export interface BroadcastPull extends GroupQueue {
 }
 
 export class Subscribers {
+  /** By broker group: the leader's time up to which it has told this one all its subscriptions (spans/subscription-sync.ts). */
+  readonly toldUpToMs = new Map<string, number>();
   readonly #options: SubscribersOptions;
   /** By consumer group and topic: when a clustering member was last seen. */
   readonly #sharedAtMs = new LruCache<string, number>(LIMITS.rememberedMax);

@@ -120,9 +120,10 @@ export class LiteTopics implements LeaderTask {
     const topicNumber = state.topicNumber(liteHomeOf(topic));
     const isKnown = () => state.rows(liteClients).get({ topicNumber, group, clientId }) !== null;
     const isLite = request.isLite ?? (topicNumber > 0 && isKnown());
-    if (!isLite) return { ...request, isLite };
-    // A push consumer works through an answer in order and retries in place, so a failure would hold up the other lite topics.
-    const batchSize = request.autoRenew ? 1 : request.batchSize;
+    // Such a push consumer works through an answer in order and retries in place, so a failure would hold up unrelated messages.
+    const isSerial = request.autoRenew && (isLite || state.group(group)?.fifo === true);
+    const batchSize = isSerial ? 1 : request.batchSize;
+    if (!isLite) return { ...request, batchSize, isLite };
     return { ...request, batchSize, isLite, topic: await metadata.liteHome(topic) };
   }
 

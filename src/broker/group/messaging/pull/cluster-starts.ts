@@ -2,7 +2,8 @@
  * Finds the time from which a reader is owed messages, by asking all broker groups. They tell each other in the background
  * (spans/subscription-sync.ts), so a group that was cut off may have too late a time for the reader, or none.
  *
- * The others are asked only before a reader starts past messages. While one is silent, that start is refused.
+ * The others are asked only before a reader starts past messages. While one is silent, the reader is owed all that was
+ * stored since they last had told all. If this leader does not know that time, the start is refused.
  */
 
 import { InFlightMap } from '../../../../base/in-flight-map.ts';
@@ -12,13 +13,38 @@ import { type AnswerTo, BrokerError } from '../../../common/broker-api.ts';
 import { OTHER_GROUPS } from '../../../common/limits/cluster.ts';
 import { READERS } from '../../../common/limits/pull.ts';
 import { TOOLS_GROUP } from '../../../common/names.ts';
-import { owedFromMsIn, type ReaderKey, sinceMsOf } from '../../core/consume/reader-starts.ts';
-import type { GroupContext } from '../../core/context.ts';
-import { firstStoredFrom } from '../../core/messages/queues.ts';
+import {
+  owedFromMs,
+  owedFromMsIn,
+  type ReaderKey,
+  sinceMsOf,
+} from '../../core/consume/reader-starts.ts';
+import { type GroupContext, otherBrokerGroups } from '../../core/context.ts';
+import { firstStoredFrom, type GroupQueue } from '../../core/messages/queues.ts';
+import { itemIdOf } from '../../core/metadata/item-ids.ts';
 
 type Start = Pick<AnswerTo<OffsetGetRequest>, 'owedFromMs' | 'mayBeOwedMore'>;
 
 const NEVER_MS = Number.MAX_SAFE_INTEGER;
+
+/**
+ * The earliest time from which the reader can be owed messages, whatever other broker groups know.
+ * @returns null if that is unknown. A topic that clients have created, or a queue that has moved, may have come here after
+ *   the others told of it
+ */
+export function earliestOwedMs(
+  context: GroupContext,
+  { group, queueId, topic }: GroupQueue,
+  clientId = '',
+): number | null {
+  const { state, subscribers } = context;
+  const fixed = state.layout(topic)?.queues[queueId];
+  const isOwn = fixed === undefined || (fixed.epoch === 0 && fixed.open !== null);
+  if (!isOwn || itemIdOf(state, 'topic', topic) === 0) return null;
+  const told = otherBrokerGroups(context).map((each) => subscribers.toldUpToMs.get(each) ?? -1);
+  const earliestMs = Math.min(owedFromMs(state, { group, topic, clientId }) ?? NEVER_MS, ...told);
+  return earliestMs < 0 || told.length === 0 ? null : earliestMs;
+}
 
 export class ClusterStarts {
   readonly #context: GroupContext;
@@ -30,10 +56,10 @@ export class ClusterStarts {
   }
 
   knownHere(request: OffsetGetRequest): Start {
-    const owedFromMs = owedFromMsIn(this.#context, request);
+    const fromMs = owedFromMsIn(this.#context, request);
     return {
-      ...(owedFromMs !== null && { owedFromMs }),
-      ...(this.#isInDoubt(request, owedFromMs) && { mayBeOwedMore: true }),
+      ...(fromMs !== null && { owedFromMs: fromMs }),
+      ...(this.#isInDoubt(request, fromMs) && { mayBeOwedMore: true }),
     };
   }
 
@@ -48,19 +74,25 @@ export class ClusterStarts {
     const asking =
       this.#asking.get(key) ?? this.#askAll(reader).finally(() => this.#asking.delete(key));
     this.#asking.set(key, asking);
-    const theirsMs = await asking;
-    return theirsMs < ownMs ? { owedFromMs: Math.max(0, theirsMs - READERS.clockSkewMs) } : here;
+    try {
+      const theirsMs = await asking;
+      return theirsMs < ownMs ? { owedFromMs: Math.max(0, theirsMs - READERS.clockSkewMs) } : here;
+    } catch (error) {
+      const earliestMs = earliestOwedMs(this.#context, request, clientId);
+      if (!(error instanceof BrokerError) || earliestMs === null) throw error;
+      return { owedFromMs: Math.min(earliestMs, here.owedFromMs ?? NEVER_MS) };
+    }
   }
 
-  #isInDoubt({ broadcaster, group, queueId, topic }: OffsetGetRequest, owedFromMs: number | null) {
+  #isInDoubt({ broadcaster, group, queueId, topic }: OffsetGetRequest, fromMs: number | null) {
     const { brokerGroups, state } = this.#context;
     if (group === TOOLS_GROUP) return false;
-    const hasBegun = broadcaster !== undefined && owedFromMs === null;
-    if (hasBegun || owedFromMs === 0 || brokerGroups().groups.length < 2) return false;
+    const hasBegun = broadcaster !== undefined && fromMs === null;
+    if (hasBegun || fromMs === 0 || brokerGroups().groups.length < 2) return false;
     // Other broker groups may have the messages of a fixed queue.
     if (isFixed(state.layout(topic))) return true;
     const { min } = state.queueRange(topic, queueId);
-    return firstStoredFrom(state, topic, queueId, owedFromMs ?? NEVER_MS) > min;
+    return firstStoredFrom(state, topic, queueId, fromMs ?? NEVER_MS) > min;
   }
 
   /** @returns the earliest time that another broker group knows */

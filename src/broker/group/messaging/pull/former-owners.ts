@@ -3,8 +3,8 @@
  * name may have those queues in other groups, where running members would go on at their old offsets.
  *
  * So before a consumer group first uses a queue, the other broker groups are asked. While one is silent, a pull that
- * passes messages is refused. A member may start at the first message, and the other members are then fenced until all
- * broker groups have answered (newcomers.ts).
+ * passes messages that may be owed is refused (cluster-starts.ts). A member may start before them, and the other members are
+ * then fenced until all broker groups have answered (newcomers.ts).
  */
 
 import { InFlightMap } from '../../../../base/in-flight-map.ts';
@@ -26,11 +26,12 @@ import {
 } from '../../../common/names.ts';
 import { isOlderThanTopic, sinceMsOf } from '../../core/consume/reader-starts.ts';
 import type { GroupContext } from '../../core/context.ts';
-import type { GroupQueue } from '../../core/messages/queues.ts';
+import { firstStoredFrom, type GroupQueue } from '../../core/messages/queues.ts';
+import { earliestOwedMs } from './cluster-starts.ts';
 import { LostStarts } from './lost-starts.ts';
 import type { MemberQueue } from './member-fence.ts';
 import { writePosition } from './position-commands.ts';
-import { firstReadableFrom } from './pull-scan.ts';
+import { firstReadableFrom, hasOffset } from './pull-scan.ts';
 import { RestoredOffsets } from './restored-offsets.ts';
 import { rewindUnknownGroup } from './reused-offsets.ts';
 
@@ -77,12 +78,12 @@ export class FormerOwners {
    * of another broker group's log. True if one is silent.
    *
    * @param position as shown
-   * @param isNewHere the member is proven to have had no position in this broker group
+   * @param proofs `isNew`: the member has had no position in this broker group. `isReached`: this topic has given it out
    */
   async mayHaveOldPosition(
     queue: GroupQueue,
     position: number,
-    isNewHere: boolean,
+    proofs: { readonly isNew: boolean; readonly isReached: boolean },
   ): Promise<boolean> {
     const { group, queueId, topic } = queue;
     const { state } = this.#context;
@@ -93,9 +94,13 @@ export class FormerOwners {
       const former = await this.#formerElsewhere(group, topic);
       if (hasMoved && former.some(({ isWhole }) => !isWhole)) return true;
       const hasPast =
-        (!isNewHere && isOlderThanTopic(state, group, topic)) ||
+        (!proofs.isNew && isOlderThanTopic(state, group, topic)) ||
         former.some(({ isOlder, queueIds }) => isOlder || queueIds.length > 0);
-      return hasPast && !(await this.#isBeyondEverywhere({ group, topic, position }));
+      return (
+        hasPast &&
+        !proofs.isReached &&
+        !(await this.#isBeyondEverywhere({ group, topic, position }))
+      );
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       return true;
@@ -116,9 +121,9 @@ export class FormerOwners {
   async #rewindIf(
     queue: GroupQueue,
     isStillWanted: () => boolean,
-    isInDoubt = false,
+    doubt: { readonly isInDoubt?: true; readonly ifNew?: LocalOffset } = {},
   ): Promise<void> {
-    const intent = { kind: 'rewind', queueIds: [queue.queueId], isInDoubt, isStillWanted } as const;
+    const intent = { kind: 'rewind', queueIds: [queue.queueId], ...doubt, isStillWanted } as const;
     if (isStillWanted()) await writePosition(this.#context, queue, intent);
   }
 
@@ -143,16 +148,26 @@ export class FormerOwners {
     if (!this.#isInDoubt(queue, at, epoch)) return;
     const { metadata } = this.#context;
     const { group, topic, queueId } = queue;
-    let isSilent = false;
+    let doubt = {};
     try {
       const former = await this.#formerElsewhere(group, topic);
       if (!former.some(({ isOlder, queueIds }) => isOlder || queueIds.includes(queueId))) return;
     } catch (error) {
-      if (!(error instanceof BrokerError) || this.#passesMessages(queue, at, epoch)) throw error;
-      isSilent = true;
+      const isPassing = this.#passesMessages(queue, at, epoch);
+      if (!(error instanceof BrokerError) || (isPassing && this.#mayPassOwed(queue, at)))
+        throw error;
+      doubt = { isInDoubt: true, ...(isPassing && { ifNew: at }) };
     }
     await metadata.groupForReceive(group);
-    await this.#rewindIf(queue, () => this.#isInDoubt(queue, at, epoch), isSilent);
+    await this.#rewindIf(queue, () => this.#isInDoubt(queue, at, epoch), doubt);
+  }
+
+  /** A consumer group that has read a deleted topic is owed the whole new one. */
+  #mayPassOwed(queue: GroupQueue, at: LocalOffset): boolean {
+    const { state } = this.#context;
+    const fromMs = earliestOwedMs(this.#context, queue);
+    if (fromMs === null || hasOffset(state, queue)) return true;
+    return at > firstStoredFrom(state, queue.topic, queue.queueId, fromMs);
   }
 
   /**

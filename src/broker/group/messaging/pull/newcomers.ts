@@ -7,15 +7,17 @@
  * - the position is past a message that this leader has stored, and the leader has not met the member before. Only gRPC
  *   members can show this: each of their requests has their name, and reaches the leader.
  *
- * A deleted topic of the same name had the same positions, so the last two count only beyond its end (former-ends.ts).
+ * A deleted topic of the same name had the same positions, so the last two count only beyond its end (former-ends.ts), or as
+ * far as a classic member that places itself has read in this epoch. Such a program answers for the messages that it has got.
  *
  * No proof is needed if the epoch was raised only because a broker group was silent, and that has denied the doubt since.
  *
  * Until its consumer group first saves an offset, a member without a proof is served but does not enter. That can carry an
  * old position past any message, so the log records it first, and the last two proofs no longer hold.
  *
- * Invariant: whatever the leader forgets, a member loses a proof and gains none.
+ * Invariant: whatever the leader forgets, no member begins past a message that the consumer group has not got.
  */
+import { LruCache } from '../../../../base/lru-cache.ts';
 import { type LocalOffset, QueueOffset } from '../../../../base/units.ts';
 import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
@@ -46,10 +48,12 @@ export class Newcomers {
   readonly #context: GroupContext;
   readonly #fence: MemberFence;
   readonly #formerOwners: FormerOwners;
-  /** For each gRPC member and queue, the epoch in which it first asked; null if nobody had entered that epoch. */
+  /** For each queue and each member that is gRPC or places itself, the epoch in which it first asked; null if nobody had entered that epoch. */
   readonly #firstMet = new Map<string, string | null>();
   /** The consumer groups and topics whose first member this leader has met. */
   readonly #metFromStart = new Set<string>();
+  /** For each queue of a consumer group: how far members that place themselves have read in an epoch. */
+  readonly #reached = new LruCache<string, { epoch: string; at: number }>(LIMITS.rememberedMax);
   /** The end of the log when `#firstMet` was empty. */
   #metFromOffset = Number.POSITIVE_INFINITY;
 
@@ -68,7 +72,7 @@ export class Newcomers {
 
   /** Must run before a member is told an offset. */
   meet(queue: MemberQueue): void {
-    const key = keyOf(queue);
+    const key = keyOf(queue) ?? classicKeyOf(queue);
     if (key === null || this.#firstMet.has(key)) return;
     if (this.#firstMet.size >= LIMITS.rememberedMax) this.forget();
     this.#firstMet.set(key, this.#takenUpEpochOf(queue));
@@ -79,7 +83,19 @@ export class Newcomers {
       state.pulling.epoch(queue).epoch > 0 ||
       savesOffsets(state, queue) ||
       isOlderThanTopic(state, group, topic);
-    if (!hasPast) this.#metFromStart.add(`${group} ${topic}`);
+    if (!hasPast && keyOf(queue) !== null) this.#metFromStart.add(`${group} ${topic}`);
+  }
+
+  /** Notes the next offset in the answer to a pull. */
+  onAnswer(request: LocalPull, at: LocalOffset): void {
+    const epoch = classicKeyOf(request) === null ? null : this.#takenUpEpochOf(request);
+    if (epoch === null || this.#fence.isOutsideAhead(request, at)) return;
+    if (at > this.#reachedIn(request)) this.#reached.set(queueKeyOf(request), { epoch, at });
+  }
+
+  #reachedIn(queue: GroupQueue): number {
+    const reached = this.#reached.get(queueKeyOf(queue));
+    return reached?.epoch === this.#takenUpEpochOf(queue) ? reached.at : -1;
   }
 
   /** Whether this leader has met the gRPC member before the reset was taken up. */
@@ -106,7 +122,10 @@ export class Newcomers {
       .layout(topic)
       ?.queues[queueId]?.own.find(({ epoch }) => epoch === request.epoch);
     const shownAt = span === undefined ? at : span.first + at - span.localFirst;
-    const mayBeOld = () => this.#formerOwners.mayHaveOldPosition(request, shownAt, proofs.isNew);
+    const metIn = this.#firstMet.get(classicKeyOf(request) ?? '');
+    const isReached = metIn === this.#takenUpEpochOf(request) && at <= this.#reachedIn(request);
+    const mayBeOld = () =>
+      this.#formerOwners.mayHaveOldPosition(request, shownAt, { ...proofs, isReached });
     if (isProven && (isSeeking || !(await mayBeOld()))) {
       const intent = { kind: 'enter', queueId, member: nameOf(request), isStillWanted } as const;
       await writePosition(this.#context, request, intent);
@@ -155,8 +174,20 @@ export class Newcomers {
   }
 }
 
-/** Null for a classic member, which also pulls without its name, and at followers. Names have no blanks. */
-function keyOf({ connection, group, member, queueId, topic }: MemberQueue): string | null {
-  if (member === undefined || connection !== undefined) return null;
-  return `${group} ${topic} ${queueId} ${member}`;
+/** Names have no blanks. */
+function queueKeyOf({ group, queueId, topic }: GroupQueue): string {
+  return `${group} ${topic} ${queueId}`;
+}
+
+/** Null for a classic member, which also pulls without its name, and at followers. */
+function keyOf(queue: MemberQueue): string | null {
+  const { connection, member } = queue;
+  return member === undefined || connection !== undefined ? null : `${queueKeyOf(queue)} ${member}`;
+}
+
+/** Null except for a pull of a classic member that chooses its own position, as `DefaultMQPullConsumer` does. */
+function classicKeyOf(queue: MemberQueue & { readonly kind?: string }): string | null {
+  if (queue.kind !== 'pull' || queue.connection === undefined || queue.isResuming) return null;
+  const name = nameOf(queue);
+  return name === undefined ? null : `${queueKeyOf(queue)} ${name}`;
 }

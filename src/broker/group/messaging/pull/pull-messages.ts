@@ -105,7 +105,9 @@ export class PullMessages {
       const back = await rewindBroadcaster(this.#context, request, request.broadcaster);
       if (back !== null) return this.#answer(request, back.outcome, back.to);
     }
-    return this.#serve(request, { matcher, arrivalEnd, skipEnd, untilMs }, call);
+    const pulled = await this.#serve(request, { matcher, arrivalEnd, skipEnd, untilMs }, call);
+    if (pulled.records.length > 0) this.#places.newcomers.onAnswer(request, pulled.nextOffset);
+    return pulled;
   }
 
   async #serve(

@@ -273,7 +273,7 @@ export class Pulling {
       })),
       copySource: read(async ({ group, record }) => ({
         kind: 'copySource',
-        isSource: await takesCopy(this.#context, group, copyIn(record)),
+        ...(await takesCopy(this.#context, group, copyIn(record))),
       })),
     };
   }

@@ -10,11 +10,13 @@ import type { QueueOwnership } from '../../messaging/pull/queue-ownership.ts';
 import { resetOffset } from '../../messaging/pull/reset-offset.ts';
 import { resetFixed, resetSpans } from './fixed-reset.ts';
 import { spanStatesOf } from './span-states.ts';
+import type { SubscriptionSync } from './subscription-sync.ts';
 import { recordSubscriptions } from './subscriptions.ts';
 
 export function spanHandlers(
   context: GroupContext,
   ownership: QueueOwnership,
+  sync: SubscriptionSync,
 ): Handlers<'resetOffset' | 'spanStates' | 'spanReset' | 'subscriptionsTell'> {
   const { state } = context;
   return {
@@ -39,6 +41,7 @@ export function spanHandlers(
     subscriptionsTell: read(async (request) => ({
       kind: 'subscriptionsTold',
       missed: await recordSubscriptions(context, request),
+      ...(request.askedBy !== undefined && { hasToldAll: sync.hasToldAll(request.askedBy) }),
     })),
   };
 }

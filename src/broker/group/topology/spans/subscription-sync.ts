@@ -3,17 +3,22 @@
  * retention, only for those that it knows, and a consumer may never have polled it. Clients create a topic in each broker
  * group at another time, so one that gets such a topic asks the others to tell again.
  *
+ * Each leader also asks the others whether they have told it all. When one falls silent, a subscription that only it knows is
+ * then no older than its last yes (pull/cluster-starts.ts).
+ *
  * Pending subscriptions are kept in memory only, so a new leader sends them all again. A repetition writes nothing.
  */
 
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { PeriodicTask } from '../../../../io/periodic-task.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type {
   SubscriptionsTellRequest,
   ToldReader,
 } from '../../../../protocol/requests/span-order.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
+import { formerQueues } from '../../../../store/state/features/consumers/former-queues.ts';
 import { brokerGroups } from '../../../../store/state/features/placement/broker-groups.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { SUBSCRIPTION_SYNC as LIMITS } from '../../../common/limits/cluster.ts';
@@ -21,7 +26,7 @@ import { READERS } from '../../../common/limits/pull.ts';
 import { isLiteHome } from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
 import { readersToTell } from '../../core/consume/reader-starts.ts';
-import type { GroupContext, LeaderTask } from '../../core/context.ts';
+import { type GroupContext, type LeaderTask, otherBrokerGroups } from '../../core/context.ts';
 import { itemIdOf } from '../../core/metadata/item-ids.ts';
 import { reads, sharedIdOf, subscriptionsOf } from './subscriptions.ts';
 
@@ -42,6 +47,8 @@ interface Run {
   debts: Map<string, Debt>;
   /** For each broker group, the topics that it has yet to be asked about. */
   wanted: Map<string, Set<string>>;
+  /** The topics and debts of the round in progress, which are in neither field above. */
+  taken: Pick<Run, 'topics' | 'debts'> | null;
   /** Monotonic time at which there was last something new to tell. */
   newsAtMs: number;
 }
@@ -49,12 +56,14 @@ interface Run {
 export class SubscriptionSync implements LeaderTask {
   readonly #context: GroupContext;
   readonly #rounds: PeriodicTask;
+  readonly #checks: PeriodicTask;
   #run: Run | null = null;
 
   constructor(context: GroupContext) {
     const { replica, state, subscribers } = context;
     this.#context = context;
     this.#rounds = new PeriodicTask(context.clock, () => this.#run && this.#round(this.#run));
+    this.#checks = new PeriodicTask(context.clock, () => this.#check());
     subscribers.onNew((group, topic) =>
       this.#note(({ debts }) => debts.set(`${topic} ${group}`, { topic, group, to: null })),
     );
@@ -73,14 +82,49 @@ export class SubscriptionSync implements LeaderTask {
   }
 
   start(): void {
-    this.#run = { topics: new Set(), debts: new Map(), wanted: new Map(), newsAtMs: 0 };
+    this.#run = {
+      topics: new Set(),
+      debts: new Map(),
+      wanted: new Map(),
+      taken: null,
+      newsAtMs: 0,
+    };
+    this.#checks.start(LIMITS.checkPeriodMs);
     this.#rounds.start(null);
     this.#noteAll();
   }
 
   stop(): void {
     this.#rounds.stop();
+    this.#checks.stop();
     this.#run = null;
+  }
+
+  /** Whether nothing is left to tell that broker group of the topics in the catalogue. */
+  hasToldAll(brokerGroup: string): boolean {
+    const run = this.#run;
+    const { state } = this.#context;
+    if (run === null || state.listedGroup(brokerGroup)?.heir !== '') return false;
+    const isSettled = ({ debts, topics }: Pick<Run, 'topics' | 'debts'>) =>
+      topics?.size === 0 && [...debts.values()].every(({ to }) => to?.has(brokerGroup) === false);
+    if (!isSettled(run) || !isSettled(run.taken ?? run)) return false;
+    // A consumer group that has read a deleted topic is owed the next one, which nobody is told.
+    let count = 0;
+    for (const { topic } of state.rows(formerQueues).rows())
+      if (++count > LIMITS.formerQueuesMax || state.topic(topic) !== null) return false;
+    return true;
+  }
+
+  async #check(): Promise<number> {
+    const { groupId: askedBy, state, subscribers, time } = this.#context;
+    if (state.admin.featureLevel < LEVEL_OF.allTold) return LIMITS.checkPeriodMs;
+    await mapBounded(otherBrokerGroups(this.#context), GROUPS_AT_ONCE_MAX, async (other) => {
+      // A subscription is older than its commit.
+      const upToMs = time.nowMs() - LIMITS.callMs - READERS.clockSkewMs;
+      const answer = await this.#ask(other, { subscriptions: [], askedBy });
+      if (answer?.hasToldAll === true) subscribers.toldUpToMs.set(other, upToMs);
+    });
+    return LIMITS.checkPeriodMs;
   }
 
   #noteAll(): void {
@@ -101,7 +145,7 @@ export class SubscriptionSync implements LeaderTask {
   async #round(run: Run): Promise<number | null> {
     const { clock, groupId, state } = this.#context;
     const { debts, topics } = run;
-    Object.assign(run, { topics: new Set(), debts: new Map() });
+    Object.assign(run, { topics: new Set(), debts: new Map(), taken: { topics, debts } });
     const others = [...state.rows(brokerGroups).rows()].flatMap(({ brokerGroup, heir }) =>
       heir === '' && brokerGroup !== groupId ? brokerGroup : [],
     );
@@ -127,6 +171,7 @@ export class SubscriptionSync implements LeaderTask {
         await new Promise<void>((resolve) => clock.setTimer(0, resolve));
       }
     }
+    run.taken = null;
     if (run.debts.size === 0 && [...run.wanted.values()].every(({ size }) => size === 0))
       return null;
     const pauseMs = (clock.monotonicMs() - run.newsAtMs) * LIMITS.pauseShare;
@@ -189,10 +234,10 @@ export class SubscriptionSync implements LeaderTask {
           };
         },
       );
-      const missed = silent.has(other) ? null : await this.#ask(other, { subscriptions: told });
-      if (missed === null) silent.add(other);
+      const answer = silent.has(other) ? null : await this.#ask(other, { subscriptions: told });
+      if (answer === null) silent.add(other);
       for (const [at, debt] of own.entries())
-        if (missed?.has(at) ?? true) failed.get(debt)?.add(other);
+        if (answer?.missed.includes(at) ?? true) failed.get(debt)?.add(other);
     });
     for (const [{ group, topic }, to] of failed) {
       const key = `${topic} ${group}`;
@@ -200,12 +245,11 @@ export class SubscriptionSync implements LeaderTask {
     }
   }
 
-  /** @returns the positions of the subscriptions that the group could not record; null if it did not answer */
+  /** @returns null if the broker group did not answer */
   async #ask(brokerGroup: string, fields: Omit<SubscriptionsTellRequest, 'kind'>) {
     try {
       const request = { kind: 'subscriptionsTell', ...fields } as const;
-      const groups = this.#context.brokerGroups();
-      return new Set((await groups.ask(brokerGroup, request, LIMITS.callMs)).missed);
+      return await this.#context.brokerGroups().ask(brokerGroup, request, LIMITS.callMs);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       return null;
