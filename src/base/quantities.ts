@@ -60,10 +60,9 @@ const POINT_GROUPED = /^[1-9]\d{0,2}\.000$/;
 /** Says why a duration, size or count can be read in two ways and is therefore refused; null if it cannot. */
 export function ambiguityOf(text: string, kind: 'duration' | 'amount'): string | null {
   const clean = text.normalize('NFKC').trim();
-  if (kind === 'amount') {
-    if (!POINT_GROUPED.test(clean)) return null;
+  if (POINT_GROUPED.test(clean))
     return `the point could group thousands: write ${clean.replace('.', '')} or ${Number(clean)}`;
-  }
+  if (kind === 'amount') return null;
   const count = MONTHS_OR_MINUTES.exec(clean)?.[1];
   if (count === undefined) return null;
   return `M could mean months or minutes: write ${Math.ceil(Number(count) * 31)}d or ${count}m`;
@@ -126,7 +125,7 @@ export function unitMsOf(unit: string): number | null {
 /** Converts text to the unit of a setting, such as `1 GiB` to bytes or `30m` to hours. A bare number is in that unit. */
 export function parseInUnit(text: string, unit: string): number | null {
   const unitMs = unitMsOf(unit);
-  if (unitMs === null && ambiguityOf(text, 'amount') !== null) return null;
+  if (ambiguityOf(text, 'amount') !== null) return null;
   if (/^-?\d+(\.\d+)?$/.test(text.trim())) return Number(text);
   if (unit === 'bytes') return parseSize(text);
   if (unitMs === null) return parseNumber(text);

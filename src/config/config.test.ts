@@ -277,6 +277,7 @@ test('a line that looks right is refused with the cause', () => {
   for (const [line, want] of [
     ['retention-hours: 6M', /months or minutes/],
     ['delayed-messages-max: 100.000', /write 100000 or 100/],
+    ['retention-hours: 25.000', /write 25000 or 25/],
     ['log-level:\u00a0warn', /^b\.yaml:9: it has a no-break space/],
     ['log-level: “warn”', /a typographic quote/],
     ['access-key-file: !env KEY', /b\.yaml:9: .*Unresolved tag/],
