@@ -1,5 +1,5 @@
 /** The admission of sends at both ports. Its rule is tested in src/broker/front/admission/. */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { MIB } from '../../src/base/sizes.ts';
 import { NodeId, Term } from '../../src/base/units.ts';
@@ -157,4 +157,14 @@ test('the leader does not store a forwarded send whose time is up, or whose node
   equal(await forward('awaited', 1_000, signal), 'answer');
   const { topic } = await serve({ kind: 'topicDescribe', topic: 'orders' }, 'topic');
   equal(topic.queues[0]?.nextOffset, 1);
+});
+
+test('a send whose time runs out while it waits at the leader is not stored', async (t) => {
+  const { broker, serve } = await openClassic(t);
+  // It waits for the creation of its topic.
+  const request = { kind: 'send', messages: [outgoing({ topic: 'new' })] } as const;
+  const call = { remainingMs: 0, signal: new AbortController().signal, isRetry: false };
+  await rejects(broker.serve(request, call), { code: 'timeout' });
+  const { topic } = await serve({ kind: 'topicDescribe', topic: 'new' }, 'topic');
+  deepEqual(new Set(topic.queues.map(({ nextOffset }) => nextOffset)), new Set([0]));
 });

@@ -1,5 +1,5 @@
 /** Short cells that need more of the machine, and a run that is killed: it leaves nothing behind. */
-import { deepEqual, equal, notDeepEqual, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, notDeepEqual, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -50,7 +50,7 @@ suite('fault suite', { timeout: 280_000 }, () => {
       seconds: 20,
     });
     deepEqual(await anomaliesOf(options, folder), []);
-    ok(/refused [1-9]/.test(readEvidence(folder).faults[0]?.note ?? ''));
+    match(readEvidence(folder).faults[0]?.note ?? '', /refused [1-9]/);
   });
 
   test('rot in a different place of every running node', async () => {

@@ -179,6 +179,7 @@ test('an overload shows the goodput at each offered rate, and the run goes on', 
   );
   ok(points[0]!.goodput >= 0.9 * points[0]!.offered, JSON.stringify(points));
   ok(points[4]!.goodput <= 0.2 * points[4]!.offered, JSON.stringify(points));
+  match(scene.files.get('mq-raft-prove.html') ?? '', /Goodput against offered load.*<circle/);
   equal(code, 0);
 });
 

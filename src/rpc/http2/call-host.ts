@@ -13,7 +13,7 @@ export interface CallHost {
   readonly user: string;
   /** When the latest input was read. */
   readonly nowMs: number;
-  /** Input for methods with an intake. */
+  /** Input for methods with an intake. A compressed request is expanded before it gets there, and does not count. */
   pacedBytes: number;
   readonly service: Service;
   readonly allowance: Allowance;

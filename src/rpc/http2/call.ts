@@ -180,7 +180,7 @@ export class Call implements HandledCall, UndecodedCall, SendingStream, Upload, 
       if (this.#method !== null) {
         this.host.allowance.earnFrames((to - from) / BYTES_PER_FRAME);
         this.inbox.append(bytes, from, to);
-        if (this.#intake !== undefined) this.host.pacedBytes += to - from;
+        if (this.#intake && this.#encoding === 'identity') this.host.pacedBytes += to - from;
         this.#awaitedMs = caughtUp(this.#awaitedMs, to - from);
         if ((this.#admittedBytes ?? 0) > 0) this.host.uploads.onProgress();
       }

@@ -5,7 +5,7 @@
  */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, truncateSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -148,6 +148,8 @@ suite('abuses of HTTP/2', { timeout: 270_000 }, () => {
     for (const [name, value] of SIGNED.slice(1)) good.metadata.set(name, value);
     // The first call of a connection may be larger than a stranger's, if its credentials are right.
     await sendRaw(good, 'large', randomUUID(), 'x'.repeat(LARGE_BYTES));
+    // A user's send is read at once, and paced by its admission.
+    truncateSync(meterPath);
   });
   after(async () => {
     good.close();
@@ -187,7 +189,7 @@ suite('abuses of HTTP/2', { timeout: 270_000 }, () => {
       abusers = [];
     }
     ok(peakBytes < MEMORY_BYTES_MAX, `the broker took ${peakBytes} bytes`);
-    const turnBytes = Number(readFileSync(meterPath, 'utf8').split(' ').at(-1));
+    const turnBytes = Math.max(...readFileSync(meterPath, 'utf8').split(' ').map(Number));
     ok(turnBytes <= TURN_BYTES_MAX, `one connection had ${turnBytes} bytes handled in one turn`);
     const peak = Math.round(peakBytes / MIB);
     t.diagnostic(`before: ${summaryOf(quietMs)}; during: ${summaryOf(abusedMs)}; ${peak} MiB`);

@@ -24,6 +24,16 @@ import {
 } from './made-evidence.ts';
 import type { AnomalyKind } from './verdict.ts';
 
+const OVERLOAD = {
+  row: 'P21',
+  kind: 'overload',
+  targets: [],
+  beginMs: 0,
+  endMs: 10,
+  skipped: null,
+  note: '',
+};
+
 interface Case {
   readonly kind: AnomalyKind;
   readonly what: string;
@@ -827,6 +837,12 @@ const CASES: readonly Case[] = [
       statuses: [status('n1', 5, { role: 'leader', atMs: 4 })],
       nodes: [powered(4, null, 3)],
     },
+  },
+  {
+    kind: 'collapsed',
+    what: 'an overload costs a term; after it the term may change',
+    bad: { faults: [OVERLOAD], statuses: [5, 6].map((at) => status('n1', at, { atMs: at })) },
+    nearMiss: { faults: [OVERLOAD], statuses: [5, 11].map((at) => status('n1', at, { atMs: at })) },
   },
   {
     kind: 'two-leaders',

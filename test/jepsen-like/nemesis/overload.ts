@@ -10,6 +10,7 @@ export const FLOOD_TOPIC = 'flood';
 export const COLLAPSED = 'COLLAPSED';
 const SHAPE = { topic: FLOOD_TOPIC, bodySizeBytes: 16, batchCount: 16, producerCount: 8 };
 const OPEN_PER_PRODUCER = 16;
+const PER_SECOND_MIN = 50;
 const PEAK_MS = 2_000;
 /** A collapse leaves nearly nothing. The bound is far below the peak, because other work shares the machine. */
 const GOODPUT_SHARE_MIN = 0.25;
@@ -42,8 +43,13 @@ async function flood({ addresses, lastsMs, multiple }: Order): Promise<string> {
     // The first round creates the topic.
     await own.hold(OPEN_PER_PRODUCER, PEAK_MS);
     const peak = ((await own.hold(OPEN_PER_PRODUCER, PEAK_MS)).stored * SECOND_MS) / PEAK_MS;
-    await own.offer(multiple * peak, lastsMs / 2);
-    const { refused, stored } = await own.offer(multiple * peak, lastsMs / 2);
+    let rate = multiple * Math.max(peak, PER_SECOND_MIN);
+    // Cold brokers get several times faster, so the rate follows what they store.
+    for (let ms = 0; ms < lastsMs / 2; ms += SECOND_MS) {
+      const tally = await own.offer(rate, SECOND_MS);
+      rate = Math.max(rate, multiple * tally.stored);
+    }
+    const { refused, stored } = await own.offer(rate, lastsMs / 2);
     own.close();
     return { peak, refused, goodput: (stored * SECOND_MS) / (lastsMs / 2) };
   });
@@ -51,7 +57,7 @@ async function flood({ addresses, lastsMs, multiple }: Order): Promise<string> {
   const sumOf = (name: keyof (typeof results)[number]) =>
     Math.round(results.reduce((sum, result) => sum + result[name], 0));
   const note = `the second half stored ${sumOf('goodput')} sends a second of a peak of ${sumOf('peak')}, and refused ${sumOf('refused')}`;
-  return sumOf('goodput') < GOODPUT_SHARE_MIN * sumOf('peak') ? `${COLLAPSED}: ${note}` : note;
+  return sumOf('goodput') <= GOODPUT_SHARE_MIN * sumOf('peak') ? `${COLLAPSED}: ${note}` : note;
 }
 
 // Only `overload` above starts a thread with such data.

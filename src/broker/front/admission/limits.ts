@@ -1,4 +1,4 @@
-/** Bounds of the admission of sends (ADR-41). */
+/** Bounds of the admission of sends (ADR-38). */
 import { KIB, MIB } from '../../../base/sizes.ts';
 
 /** The sends that a node has begun. Sizes include `sendBytes` for each. */

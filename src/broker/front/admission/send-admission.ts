@@ -1,5 +1,5 @@
 /**
- * Decides when the sends of both client protocols begin, and which are refused as busy (ADR-41). While the window is full,
+ * Decides when the sends of both client protocols begin, and which are refused as busy (ADR-38). While the window is full,
  * they wait undecoded in the line of their connection. Users take turns, and so do the connections of each. No other
  * request waits here.
  *
