@@ -3,7 +3,6 @@
  * pull of a queue or of an epoch writes to the log (position-commands.ts).
  */
 
-import { assert } from '../../../../base/assert.ts';
 import { joinBytes } from '../../../../base/bytes.ts';
 import type { LocalOffset } from '../../../../base/units.ts';
 import { pause } from '../../../../io/pause.ts';
@@ -14,10 +13,12 @@ import {
   CONSUME_LIMITS,
   LEADER_SHARES,
   MEMBER_FILTERS,
+  STEPS,
   STOPPED,
 } from '../../../common/limits/consume.ts';
 import { PULL_LIMITS as LIMITS } from '../../../common/limits/pull.ts';
 import { checkGroupName, TOOLS_GROUP } from '../../../common/names.ts';
+import { inSteps } from '../../../common/slices.ts';
 import type { Matcher } from '../../core/consume/matcher.ts';
 import { checkClientId, isOlderThanTopic } from '../../core/consume/reader-starts.ts';
 import { WaitingRoom } from '../../core/consume/waiting-room.ts';
@@ -215,14 +216,22 @@ export class PullMessages {
 
   wakeTopic(topic: string, error?: Error): void {
     const queues = [...(this.#waiting.get(topic)?.values() ?? [])];
-    for (const wake of queues.flatMap((waiting) => [...waiting])) wake(error);
+    const all = queues.flatMap((waiting) => [...waiting]);
+    if (error === undefined) this.#wake(all);
+    else for (const wake of all) wake(error);
   }
 
   /** Does not look at the pulls of other queues: a topic may have a thousand for each group. */
   onStored(topic: string, queueIds: readonly number[]): void {
     const queues = this.#waiting.get(topic);
     if (queues === undefined) return;
-    for (const queueId of queueIds) for (const wake of queues.get(queueId) ?? []) wake();
+    this.#wake(queueIds.flatMap((queueId) => [...(queues.get(queueId) ?? [])]));
+  }
+
+  #wake(all: readonly Wake[]): void {
+    inSteps(this.#context.clock, all, STEPS.wakesMax, (step) => {
+      for (const wake of step) wake();
+    });
   }
 
   failAll(error: Error): void {
@@ -324,7 +333,8 @@ export class PullMessages {
     this.#waiting.set(topic, queues.set(queueId, waiting));
     return new Promise((resolve, reject) => {
       const wake = (error?: Error): void => {
-        assert(waiting.delete(wake), 'a pull is woken once');
+        // Its time may have ended before its step came.
+        if (!waiting.delete(wake)) return;
         if (waiting.size === 0) queues.delete(queueId);
         if (queues.size === 0) this.#waiting.delete(topic);
         leave();
