@@ -25,9 +25,9 @@ type Make = (size: number, at: number, topic: string) => Partial<Sent>;
 const PROTOCOLS = ['gRPC', 'classic'] as const;
 const ALL = [...PROTOCOLS, 'client'] as const;
 const IN_FLIGHT = 128;
-const COUNT = 3_000;
-/** A classic pull is so cheap that fewer messages would drown in the brokers' idle cost. */
-const PULLED_COUNT = 15_000;
+const COUNT = 1_500;
+/** Classic requests are so cheap that fewer messages would drown in the brokers' idle cost. */
+const CLASSIC_COUNT = { sent: 4_500, pulled: 18_000 };
 const ROUND_SIZE_BYTES_MAX = 64 * KIB * KIB;
 const FILL_BATCH_SIZE = 20;
 
@@ -81,7 +81,8 @@ function sends(
       prepare: async (scene, size) => {
         const topic = await scene.topic(more.topicFlags);
         return async () => {
-          const all = messagesOf(topic, more.count?.(size) ?? COUNT, make, size);
+          const count = more.count?.(size) ?? (via === 'classic' ? CLASSIC_COUNT.sent : COUNT);
+          const all = messagesOf(topic, count, make, size);
           const end = await more.around?.(scene, all, size);
           return () => sendAll(scene, via, all, more.batchSize?.(size)).finally(end);
         };
@@ -113,7 +114,7 @@ function receives(
       work: 'receive',
       prepare: async (scene, size) => {
         const topic = await scene.topic();
-        const count = more.count?.(size) ?? (via === 'classic' ? PULLED_COUNT : COUNT);
+        const count = more.count?.(size) ?? (via === 'classic' ? CLASSIC_COUNT.pulled : COUNT);
         const all = messagesOf(topic, count, make, size);
         const { isCompressed, liteTopic, messageGroup, priority } = all[0]!;
         const isSingle = (isCompressed ?? liteTopic ?? messageGroup ?? priority) !== undefined;
@@ -159,10 +160,10 @@ function besideIdle(where: 'same' | 'other'): NonNullable<Sending['around']> {
 }
 
 const SENDS: readonly Case[] = [
-  ...sends('N plain messages', 3_000, ALL, plain, { count }),
+  ...sends('N plain messages', 1_500, ALL, plain, { count }),
   ...sends('a body of N KiB', 8, ALL, sized),
   ...sends('a compressed body of N KiB', 8, PROTOCOLS, compressed),
-  ...sends('batches of N', 16, PROTOCOLS, plain, { batchSize: count, count: () => 16_000 }),
+  ...sends('batches of N', 16, PROTOCOLS, plain, { batchSize: count, count: () => 8_000 }),
   ...sends('N properties', 10, ALL, (count) => ({
     properties: Object.fromEntries(range(count).map((at) => [`name-${at}`, `value-${at}`])),
   })),
@@ -170,15 +171,15 @@ const SENDS: readonly Case[] = [
   ...sends('N message groups', 10, ALL, ordered),
   ...sends('N priorities', 3, ALL, urgent),
   ...sends('N lite topics', 100, ['gRPC'], lite),
-  ...sends('N delayed messages, until they are due', 3_000, ALL, () => ({ delayMs: 1_000 }), {
+  ...sends('N delayed messages, until they are due', 1_500, ALL, () => ({ delayMs: 1_000 }), {
     count,
     around: async (scene, all) => scene.untilStored(all[0]!.topic, all.length),
   }),
-  ...sends('N transactions, with their commits', 1_000, ALL, () => ({ isTransaction: true }), {
+  ...sends('N transactions, with their commits', 500, ALL, () => ({ isTransaction: true }), {
     count,
   }),
-  ...sends('N new once keys', 3_000, ALL, keyed, { count, topicFlags: ONCE }),
-  ...sends('N repeated once keys', 3_000, ALL, keyed, {
+  ...sends('N new once keys', 1_500, ALL, keyed, { count, topicFlags: ONCE }),
+  ...sends('N repeated once keys', 1_500, ALL, keyed, {
     count,
     topicFlags: ONCE,
     around: async (scene, all) => {
@@ -211,7 +212,7 @@ const SENDS: readonly Case[] = [
 ];
 
 const RECEIVES: readonly Case[] = [
-  ...receives('a backlog of N', 3_000, ['gRPC', 'client'], plain, { count }),
+  ...receives('a backlog of N', 1_500, ['gRPC', 'client'], plain, { count }),
   ...receives('a backlog of N', 6_000, ['classic'], plain, { count }),
   ...receives('a body of N KiB', 8, ALL, sized),
   ...receives('a compressed body of N KiB', 8, ALL, compressed),
@@ -234,11 +235,11 @@ const RECEIVES: readonly Case[] = [
       reading: () => ({ sql: 'amount < 1' }),
     },
   ),
-  ...receives('N messages that each fail once', 2_000, PROTOCOLS, plain, {
+  ...receives('N messages that each fail once', 1_000, PROTOCOLS, plain, {
     count,
     reading: () => ({ failsOnce: true }),
   }),
-  ...receives('N consumer groups', 3, PROTOCOLS, plain, { count: () => 1_500, groupCount: count }),
+  ...receives('N consumer groups', 3, PROTOCOLS, plain, { count: () => 500, groupCount: count }),
 ];
 
 /** A topic with this many plain messages. */
@@ -259,28 +260,28 @@ function operated(
 }
 
 const OPERATED: readonly Case[] = [
-  operated('command', 'send', '`send` of a file with N lines', 3_000, async (scene, size) => {
+  operated('command', 'send', '`send` of a file with N lines', 1_500, async (scene, size) => {
     const [topic, path] = [await scene.topic(), join(scene.directory, scene.name())];
     writeFileSync(path, `${bodyOf(1)}\n`.repeat(size));
     return async () => () =>
       scene.command('send', topic, `@${path}`, '--each', 'line').then(() => size);
   }),
-  operated('command', 'send', '`send --count N`', 3_000, async (scene, size) => {
+  operated('command', 'send', '`send --count N`', 1_500, async (scene, size) => {
     const topic = await scene.topic();
     return async () => () =>
       scene.command('send', topic, '--size', '1k', '--count', `${size}`).then(() => size);
   }),
-  operated('command', 'receive', '`consume --max N`', 3_000, async (scene, size) => {
+  operated('command', 'receive', '`consume --max N`', 1_500, async (scene, size) => {
     const topic = await filled(scene, size);
     return async () => () =>
       scene.command('consume', topic, '--group', scene.name(), '--max', `${size}`).then(() => size);
   }),
-  operated('command', 'send', '`dlq replay` of N letters', 1_000, async (scene, size) => {
+  operated('command', 'send', '`dlq replay` of N letters', 640, async (scene, size) => {
     const topic = await filled(scene, size);
     return async () => {
       const group = await scene.withDeadLetters(topic, size);
       return () =>
-        scene.command('dlq', 'replay', group, '--all', '--rate', '1000000').then(() => size);
+        scene.command('dlq', 'replay', group, '--all', '--rate', '10000').then(() => size);
     };
   }),
   operated('page', 'send', 'a replay of N letters', 640, async (scene, size) => {
@@ -297,13 +298,14 @@ const OPERATED: readonly Case[] = [
       };
     };
   }),
-  operated('page', 'receive', 'a search of N bodies for a text', 3_000, async (scene, size) => {
+  operated('page', 'receive', 'a search of N bodies for a text', 1_500, async (scene, size) => {
     const topic = await filled(scene, size);
     return async () => async () => {
-      for (let from: unknown = ''; typeof from === 'string'; )
-        from = (await scene.page(`rows?${new URLSearchParams({ topic, text: 'absent', from })}`))[
-          'next'
-        ];
+      let step = await scene.page(`rows?topic=${topic}&text=absent`);
+      while (step['reachedMs'] !== null) {
+        const cursor = encodeURIComponent(String(step['next']));
+        step = await scene.page(`rows?topic=${topic}&text=absent&cursor=${cursor}`);
+      }
       return size;
     };
   }),

@@ -46,6 +46,8 @@ export interface Reading {
   readonly liteTopics?: readonly string[];
   /** The first attempt of each message fails. */
   readonly failsOnce?: true;
+  /** A classic consumer makes a dead letter of each message. */
+  readonly givesUp?: true;
 }
 
 export interface Port {
@@ -233,7 +235,7 @@ export class ClassicPort implements Port {
   }
 
   async consume(reading: Reading, count: number): Promise<void> {
-    const { failsOnce, group, sql, tag = '*', topic } = reading;
+    const { failsOnce, givesUp, group, sql, tag = '*', topic } = reading;
     const client = await ClassicClient.connect(this.#port);
     const filter = { subString: sql ?? tag, expressionType: sql === undefined ? 'TAG' : 'SQL92' };
     const retryTopic = `%RETRY%${group}`;
@@ -265,12 +267,13 @@ export class ClassicPort implements Port {
         if (pulled === null || queueOffset === '')
           throw new Error(`A pull failed: ${pulled?.remark}`);
         const offsets = physicalOffsetsIn(pulled.body);
-        if (failsOnce && name === topic) {
-          const sendBack = (offset: string) =>
-            ask(client, REQUEST.consumerSendMessageBack, { group, offset, delayLevel: 1 });
-          await Promise.all(offsets.map(sendBack));
-          if (offsets.length > 0) retryTopicExists.abort();
-        } else leftCount -= offsets.length;
+        const fails = failsOnce && name === topic;
+        const back = { group, delayLevel: givesUp ? -1 : 1 };
+        const sendBack = (offset: string) =>
+          ask(client, REQUEST.consumerSendMessageBack, { ...back, offset });
+        if (fails || givesUp) await Promise.all(offsets.map(sendBack));
+        if (!fails) leftCount -= offsets.length;
+        else if (offsets.length > 0) retryTopicExists.abort();
       }
     };
     const pulling = Array.from({ length: QUEUE_COUNT }, (_, queueId) => pullFrom(topic, queueId));

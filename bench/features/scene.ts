@@ -100,15 +100,7 @@ export class Scene {
   /** @returns a new consumer group, in which all messages of the topic have died */
   async withDeadLetters(topic: string, count: number): Promise<string> {
     const group = this.name();
-    await this.#admin.groupPut(group, 1);
-    const poll = { group, topic, filter: { tags: [] }, batchSize: 32, waitMs: 1_000 };
-    const how = { invisibleMs: 1_000, autoRenew: false, clientId: group };
-    for (let left = count; left > 0; )
-      left -= (await this.#admin.receive({ ...poll, ...how, attemptId: this.name() })).length;
-    await waitFor('the dead letters', async () => {
-      const { deadLetters } = await this.#admin.groupDescribe(group);
-      return deadLetters?.messageCount === count || null;
-    });
+    await this.ports.classic.consume({ topic, group, givesUp: true }, count);
     return group;
   }
 
