@@ -188,8 +188,7 @@ function valueOfYaml({ value, digits }: FileEntry, line: Setting, home?: string)
   // `cluster-id: 007` is a name, unless the setting takes that number.
   if (digits !== null && line.form === 'text' && !line.schema.safeParse(value).success)
     return digits;
-  if (digits !== null && ambiguityOf(digits, 'amount') !== null)
-    return digits;
+  if (digits !== null && ambiguityOf(digits, 'amount') !== null) return digits;
   if (digits !== null && line.form === 'switch') return valueOfText(digits, line);
   if (typeof value === 'string') return valueOfText(value, line, home);
   if (line.form !== 'members' || typeof value !== 'object' || value === null) return value;

@@ -20,7 +20,7 @@ function printed(...files: readonly KeyFileReport[]): string {
   });
   const check = keyCheck(healths, 100 * DAY_MS);
   const report = { checks: check ? [check] : [], consumerChecks: [], members: [] };
-  return checkReportText(report, [], 200, (text) => text);
+  return checkReportText(report, report.checks, 200, (text) => text);
 }
 
 test('the age is shown although the check passes: by the date of the key, or else of its oldest file', () => {

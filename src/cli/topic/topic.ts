@@ -198,7 +198,8 @@ async function confirmRetention(
   const { keepsUnconsumed, liteExpiryMs, maxRetentionMs, minRetentionMs } = settings;
   if (!maxRetentionMs && !liteExpiryMs && minRetentionMs === undefined && keepsUnconsumed !== false)
     return undefined;
-  const before = await client().topicDescribe(name, { signal });
+  // Any broker group knows the settings. Only a plan needs them all.
+  const before = await client().topicDescribe(name, { signal, onSilentGroup: () => {} });
   const subject = expiryOf(before, settings);
   if (subject === null) return undefined;
   const details = (): string => `topic ${name} would let older messages expire at once\n`;

@@ -37,6 +37,8 @@ const own = root.nested!['apache']!.nested!['rocketmq']!.nested!['v2']!.nested!;
 /** Known to us, not yet to the released client. */
 const NEWER_FIELDS: Readonly<Record<string, readonly string[]>> = {
   Settings: ['clientProperties'],
+  // Our own addition.
+  ChangeInvisibleDurationRequest: ['failure'],
 };
 
 /** Each scalar gets another value, so that two fields with swapped numbers are noticed. */

@@ -19,6 +19,10 @@ import {
   storedFilterOf,
 } from '../../../../store/state/features/consumers/member-filters.ts';
 import {
+  KEY_OF_LOG,
+  restorePoints,
+} from '../../../../store/state/features/consumers/restore-points.ts';
+import {
   BrokerError,
   type GroupMembers,
   type MessageFilter,
@@ -69,10 +73,13 @@ export class LiveFilters {
   readonly #reports = new Map<string, Report>();
   readonly #conditions = new LruCache<string, Condition>(SUBSCRIPTIONS.watchesMax);
   readonly #rows = new WeakMap<FilterWatch, Rows>();
+  /** The incarnation of the log, and since when this node knows it. */
+  #known: { readonly incarnation: number; readonly sinceMs: number };
   #onUse: (watch: FilterWatch) => void = () => {};
 
   constructor(options: LiveFiltersOptions) {
     this.#options = options;
+    this.#known = { incarnation: options.state.forks.incarnation, sinceMs: this.#nowMs };
   }
 
   get isOn(): boolean {
@@ -197,7 +204,21 @@ export class LiveFilters {
       sinceMs < time.nowMs() - clients.leadingMs;
     for (const row of hadMembers ? rows : [])
       watch.presume(row, row.clientId, this.#nowMs, this.#nowMs - clients.leadingMs);
+    this.#presumeLost(watch);
     return watch;
+  }
+
+  /** A failover or a restore may have lost the rows of members that still run, and these may want any message. */
+  #presumeLost(watch: FilterWatch): void {
+    const { clients, state } = this.#options;
+    const { incarnation } = state.forks;
+    if (incarnation !== this.#known.incarnation)
+      this.#known = { incarnation, sinceMs: this.#nowMs - clients.leadingMs };
+    const { sinceMs } = this.#known;
+    if (this.#nowMs - sinceMs >= LIMITS.presumedMs) return;
+    if (incarnation === 0 && state.rows(restorePoints).get(KEY_OF_LOG) === null) return;
+    const { filter } = EVERY_MESSAGE;
+    watch.presume({ filter, condition: conditionOf(filter) }, '', this.#nowMs, sinceMs);
   }
 
   #forgetSilentNodes(): void {
