@@ -84,6 +84,16 @@ test('scattered reads bring one entry each', async () => {
   await log.close();
 });
 
+test('a scattered record whose size is read first is not read ahead', async () => {
+  const { disk, log, chain, check } = await filled(1_500);
+  const entry = chain.at(700);
+  disk.readSizeBytes = 0;
+  await log.readRecord(advance(entry.desc.physicalOffset, ENTRY_HEADER_SIZE_BYTES), 4);
+  await check(entry);
+  equal(disk.readSizeBytes, 2 * entry.bytes.length);
+  await log.close();
+});
+
 test('what may still be cut is not read ahead', async () => {
   const { log, chain, check } = await filled(10);
   const uncommitted = chain.append({ payload: payloadOf(1_000, 77), term: Term(1) });

@@ -66,10 +66,11 @@ export class ReadAhead {
   }
 
   #open(offset: PhysicalOffset, end: number, limit: number): Window {
+    // A longer read at the same place is no progress: the first one fetched the size of a record.
     const follows = this.#windows.some(
       (before) =>
         end > before.end &&
-        offset >= before.start &&
+        offset > before.start &&
         offset - before.end <= READ_AHEAD_GAP_SIZE_BYTES_MAX,
     );
     const aheadEnd = Math.min(offset + READ_AHEAD_SIZE_BYTES, limit);

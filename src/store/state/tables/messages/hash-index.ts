@@ -299,7 +299,8 @@ export class HashIndex {
     if (row !== null) yield* this.#matches(viewOf(row), run * size, hash, sealedEnd);
     if (row !== null || level === 0 || level === LIST_LEVEL) return;
     const fanOut = 2 ** this.#shape.fanOutBits;
-    for (let child = fanOut - 1; child >= 0; child--) {
+    const begunCount = Math.ceil((sealedEnd - run * size) / (size / fanOut));
+    for (let child = Math.min(fanOut, begunCount) - 1; child >= 0; child--) {
       yield* this.#numbersIn(level - 1, run * fanOut + child, hash, sealedEnd);
     }
   }
