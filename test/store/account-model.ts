@@ -6,8 +6,13 @@
 import { viewOf } from '../../src/base/bytes.ts';
 import { messageIndexFieldsAt } from '../../src/protocol/message/message-index-fields.ts';
 import type { GroupCounts, TopicCounts } from '../../src/protocol/requests/account.ts';
-import { liteHomeOf, topicOfLiteHome } from '../../src/protocol/reserved-topics.ts';
+import {
+  groupOfRetryTopic,
+  liteHomeOf,
+  topicOfLiteHome,
+} from '../../src/protocol/reserved-topics.ts';
 import type { Command } from '../../src/store/state/features/commands.ts';
+import { SKIPPED_BY_RESET } from '../../src/store/state/features/holds/commands.ts';
 import { recordsOf } from '../../src/store/state/features/records.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
 import { isRefusal, type MemoryReplica } from '../broker/memory-replica.ts';
@@ -58,6 +63,8 @@ class Books {
   readonly clustering = new Set<string>();
   /** The groups that read its lite topics in another broker group. */
   readonly liteReaders = new Set<string>();
+  /** By `queue/offset`: the retries that a reset has marked as skipped. */
+  readonly marked = new Set<string>();
 }
 
 const NO_WINDOW = { countMin: 1, countMax: 1, ageMsMax: 1 };
@@ -152,6 +159,7 @@ export class AccountModel {
     const result = this.#model.command(command, place);
     this.#note(command, result);
     this.#noteLiteReaders(command);
+    this.#noteMark(command);
     for (const { name, topic, lists, retained } of befores) {
       const { counts } = this.#booksOf(topic);
       counts[EXPIRIES.includes(causeOf(command)) ? 'expired' : 'purged'] +=
@@ -166,8 +174,7 @@ export class AccountModel {
     const { broadcasting, clustering, groups, liteReaders } = this.#booksOf(topic);
     const lostCount =
       groups.has(group) && !broadcasting.has(group) ? unfinishedOf(topic, group).size : 0;
-    const key = `${name} ${group} unsubscribed`;
-    if (lostCount > 0) this.losses.set(key, (this.losses.get(key) ?? 0) + lostCount);
+    this.#lose(`${name} ${group} unsubscribed`, lostCount);
     for (const each of [broadcasting, clustering, groups, liteReaders]) each.delete(group);
     if (hasOffsetIn(topic, group)) topic.pulling.forget(group);
     for (const each of topic.progress.keys())
@@ -195,17 +202,24 @@ export class AccountModel {
     const isEnded =
       command.kind === 'topicDelete' || (command.kind === 'groupDelete' && !hasOffset);
     const after: Unfinished = isEnded ? new Map() : unfinishedOf(topic, group);
-    const leftCount = [...before.keys()].filter((each) => !after.has(each)).length;
+    const left = [...before.keys()].filter((each) => !after.has(each));
+    // A member's save passes a marked retry without having got it.
+    const isSave = command.kind === 'offsetSave' && causeOf(command) === '';
+    const mayPassMarks = isSave && groupOfRetryTopic(name) === group;
+    const markedCount = mayPassMarks ? left.filter((each) => books.marked.has(each)).length : 0;
+    const leftCount = left.length - markedCount;
+    if (counts !== undefined && markedCount > 0) {
+      counts.skipped += markedCount;
+      this.#lose(`${name} ${group} reset`, markedCount);
+    }
     // What thinning takes from a reader, its filter has rejected.
     const isSifted =
       command.kind === 'queueThin' &&
       this.#model.groups.has(group) &&
       !books.broadcasting.has(group);
     const cause = isSifted ? '' : causeOf(command);
-    if (counts !== undefined && leftCount > 0 && cause !== '' && !books.broadcasting.has(group)) {
-      const key = `${name} ${group} ${cause}`;
-      this.losses.set(key, (this.losses.get(key) ?? 0) + leftCount);
-    }
+    if (counts !== undefined && cause !== '' && !books.broadcasting.has(group))
+      this.#lose(`${name} ${group} ${cause}`, leftCount);
     if (command.kind === 'groupDelete') books.broadcasting.delete(group);
     if (isEnded) books.groups.delete(group);
     if (counts === undefined || isEnded) return;
@@ -242,6 +256,18 @@ export class AccountModel {
       if (command.outcome === 'recalled') counts.recalled += count;
       if (['purged', 'reset'].includes(command.outcome)) counts.discarded += count;
     }
+  }
+
+  #lose(key: string, count: number): void {
+    if (count > 0) this.losses.set(key, (this.losses.get(key) ?? 0) + count);
+  }
+
+  #noteMark(command: Command): void {
+    if (command.kind !== 'deadLetterCopied') return;
+    const topic = this.#model.topics.get(command.deadLetterTopic);
+    if (topic === undefined) return;
+    const place = `${command.letterQueueId}/${command.letterOffset}`;
+    this.#booksOf(topic).marked[command.runId === SKIPPED_BY_RESET ? 'add' : 'delete'](place);
   }
 
   #noteLiteReaders(command: Command): void {

@@ -111,7 +111,8 @@ function isInGap({ sends }: Ledger, reset: Reset, send: Send, place: Place): boo
     const isReached = other.places.some((at) => isEarlier(at) && isReachedBy(reset, at));
     return keptCopiesOf(other).some(
       (copy) =>
-        (isReached || (isEarlier(copy) && isRewound(copy))) &&
+        // A reset can also name an offset within the gap behind a carried message.
+        (isReached || (isEarlier(copy) && (isRewound(copy) || copy.isCarried))) &&
         isLeft(copy) &&
         (copy.isCarried || own.every(({ brokerGroup }) => brokerGroup !== copy.brokerGroup)),
     );
