@@ -74,7 +74,8 @@ pageTest('stuck-group', async ({ node, owner, shell }) => {
   );
   const reset = 'group reset-offset billing --topic orders --to';
   await shell.expect(`${reset} '1h ago' --dry-run`, /would/);
-  await shell.show('reset', `${reset} 0 --queue 0`, /^delivers \d+ finished messages again$/m);
+  // None of the 40 was finished, so none counts as coming again.
+  await shell.show('reset', `${reset} 0 --queue 0`, /^ +0 +40 +0 +0 +0$/m);
   equal((await receive()).offset, 0);
 
   for (const [clientID, subString] of [
@@ -118,7 +119,7 @@ pageTest('lost-order', async ({ node, owner, shell }) => {
       await waitFor('a message', async () => (await consumer.receive(1, HOLD_MS))[0] ?? null),
     );
   }
-  await shell.expect('message find A-1042', /payed.*billing +done.*shipping +done/s);
+  await shell.expect('message find A-1042', /payed.*billing +passed.*shipping +passed/s);
   await shell.show('trace', 'message trace A-1042', /acknowledged.*filtered/s);
   await shell.expect('message peek orders', /A-1042.*A-1043/s);
 });
