@@ -168,8 +168,9 @@ test('of several waiting polls each message goes to one', async () => {
 
 test('a batch is bounded in count and in bytes', async () => {
   const { send, receive } = await openBroker();
-  await send(...Array.from({ length: 40 }, () => ({})));
-  equal((await receive({ batchSize: 1000 })).length, 32);
+  await send(...Array.from({ length: 600 }, () => ({})));
+  await send(...Array.from({ length: 600 }, () => ({})));
+  equal((await receive({ batchSize: 2_000 })).length, 1_024);
   const body = new Uint8Array(1_500_000);
   await send({ topic: 'big', body }, { topic: 'big', body }, { topic: 'big', body });
   equal((await receive({ topic: 'big', batchSize: 32 })).length, 2);

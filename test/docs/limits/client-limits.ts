@@ -177,7 +177,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
     rows: [
       [
         'Messages in one answer',
-        `${count(CONSUME.batchSizeMax)} to a receive or POP, ${count(PULL.countMax)} to a pull`,
+        `${count(CONSUME.batchSizeMax)} to a receive, ${count(PULL.countMax)} to a classic pull, ${count(CONSUME.usualBatchSize)} to a POP or gRPC pull`,
         'the rest comes with the next answer',
       ],
       [

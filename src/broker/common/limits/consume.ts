@@ -6,7 +6,10 @@ import { MIB } from '../../../base/sizes.ts';
 export const CONSUME_LIMITS = {
   /** How long the poll of a client of unknown type waits before it gets nothing. */
   untypedPauseMs: 500,
-  batchSizeMax: 32,
+  /** Messages in one answer. One acknowledgement can name them all. */
+  batchSizeMax: 1_024,
+  /** As in RocketMQ: what a push consumer is told to ask for, and the most that a classic POP may ask for. */
+  usualBatchSize: 32,
   /** One answer, unless its first message alone is larger. */
   batchSizeBytesMax: 3.5 * MIB,
   invisibleMsMin: 1_000,

@@ -58,10 +58,10 @@ interface Popped {
 export const popMessages: Handler = async ({ fields }, peer, environment) => {
   const header = readExt(POP, fields);
   const { attemptId, countMax: batchSize, group, invisibleMs, topic } = header;
-  if (batchSize > CONSUME_LIMITS.batchSizeMax) {
+  if (batchSize > CONSUME_LIMITS.usualBatchSize) {
     throw new Refusal(
       CODE.invalidParameter,
-      `The request is for ${batchSize} messages; the limit is ${CONSUME_LIMITS.batchSizeMax}.`,
+      `The request is for ${batchSize} messages; the limit is ${CONSUME_LIMITS.usualBatchSize}.`,
     );
   }
   const waitMs = Math.max(0, Math.min(header.waitMs, LIMITS.pullWaitMsMax));

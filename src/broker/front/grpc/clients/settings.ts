@@ -81,7 +81,7 @@ function filledSubscription(
   return {
     ...subscription,
     fifo: group.fifo,
-    receiveBatchSize: CONSUME_LIMITS.batchSizeMax,
+    receiveBatchSize: CONSUME_LIMITS.usualBatchSize,
     longPollingTimeout: msToWireTime(LONG_POLL_MS_MAX),
     ...(isLiteClient(settings) === true && {
       // Each lite topic is ordered for every consumer group. With this set, clients retry failures locally and send `suspend`

@@ -121,7 +121,7 @@ function pull(
     ...queueOf(request, caller),
     queueOffset: offsetOf(request.offset),
     filter: messageFilterOf(request.filterExpression),
-    countMax: Math.min(Math.max(request.batchSize, 1), CONSUME_LIMITS.batchSizeMax),
+    countMax: Math.min(Math.max(request.batchSize, 1), CONSUME_LIMITS.usualBatchSize),
     waitMs,
   };
   return ask(gateway, pulling, { deadlineAtMonotonicMs: clock.monotonicMs() + totalMs, signal });

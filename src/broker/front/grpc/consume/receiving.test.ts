@@ -171,13 +171,13 @@ describe('a receive', () => {
     });
   }
 
-  test('takes a batch of 1 to 32, whatever is asked', async (t) => {
+  test('takes a batch of 1 to 1,024, whatever is asked', async (t) => {
     const { gateway, connect } = await setUp(t);
     const client = connect('c');
-    for (const batchSize of [-1, 0, 5, 1000]) await receiveMessages(client, aPoll({ batchSize }));
+    for (const batchSize of [-1, 0, 5, 2000]) await receiveMessages(client, aPoll({ batchSize }));
     deepEqual(
       gateway.requests('receive').map(({ batchSize }) => batchSize),
-      [1, 1, 5, 32],
+      [1, 1, 5, 1024],
     );
   });
 

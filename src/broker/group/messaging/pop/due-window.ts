@@ -53,7 +53,7 @@ export interface SeenDue {
 export function dueInWindow(queues: readonly DueQueue[], options: WindowOptions): SeenDue {
   const { nowMs, topic, window } = options;
   const seen = new Map<number, { deliveries: readonly InFlight[]; isCut: boolean }>();
-  const headCount = Math.max(options.wantedCount, CONSUME_LIMITS.batchSizeMax);
+  const headCount = Math.max(options.wantedCount, CONSUME_LIMITS.usualBatchSize);
   const start = options.startQueue % Math.max(1, queues.length);
   let leftCount = headCount;
   for (const { queueId, progress } of [...queues.slice(start), ...queues.slice(0, start)]) {
