@@ -366,6 +366,12 @@ const ROWS: Readonly<Record<string, Row>> = {
     kind: 'message',
     leaderless: TIMED_OUT,
   },
+  'message delayed': {
+    args: ['orders'],
+    table: /01AB +order-7/,
+    kind: 'delayedMessage',
+    leaderless: TIMED_OUT,
+  },
   'message recall': {
     args: ['orders', 'AQ'],
     table: /^message 01AB .* is recalled/,

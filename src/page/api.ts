@@ -31,6 +31,7 @@ import type {
 import type { FailureReason } from '../protocol/failure-reason.ts';
 import type { Worded } from '../protocol/failures/reasons.ts';
 import type { QueueHead } from '../protocol/requests/activity.ts';
+import type { DelayedMessage } from '../protocol/requests/delayed.ts';
 import type { Outlook } from '../protocol/requests/outlook.ts';
 import type { FailureDomain, Lift, SitesReport } from '../protocol/requests/sites.ts';
 import type { StandbyReport } from '../protocol/requests/standby.ts';
@@ -75,6 +76,13 @@ export interface Questions extends ClusterQuestions {
   rows: { asks: SearchQuery; answer: SearchStep };
   letters: { asks: LetterQuery; answer: LetterPage };
   waiting: { asks: Nothing; answer: Waiting };
+  delayed: {
+    asks: Readonly<Record<'topic' | 'key', string>>;
+    answer: Incomplete & {
+      readonly messages: readonly DelayedMessage[];
+      readonly hasMore: boolean;
+    };
+  };
   account: {
     asks: AccountAsked & { readonly after?: string };
     answer: ClusterAccount & Incomplete;
@@ -97,6 +105,10 @@ export interface Changes extends ClusterChanges {
   replay: { asks: ReplayOrder; answer: { readonly outcomes: readonly ReplayOutcome[] } };
   planReset: { asks: ResetRequest; answer: ResetPlan };
   reset: { asks: ResetRequest & ResetPlan; answer: ResetPlan };
+  recall: {
+    asks: Readonly<Record<'topic' | 'handle', string>>;
+    answer: { readonly messageId: string };
+  };
   decide: { asks: DecisionOrder; answer: { readonly repeated: boolean } };
 }
 

@@ -24,6 +24,7 @@ import { type MenuView, VIEWS } from './view-names.ts';
 import { Accounting } from './views/accounting.tsx';
 import { Audit } from './views/audit.tsx';
 import { Clients } from './views/clients.tsx';
+import { DelayedOf } from './views/delayed.tsx';
 import { Group, Groups } from './views/groups.tsx';
 import { Letters, LettersOf } from './views/letters.tsx';
 import { Messages } from './views/messages.tsx';
@@ -178,7 +179,7 @@ function Shown({ place }: { readonly place: Place }): VNode {
     case 'letters':
       return name === '' ? <Letters place={place} /> : <LettersOf key={name} place={place} />;
     case 'waiting':
-      return <Waiting />;
+      return name === '' ? <Waiting /> : <DelayedOf key={name} place={place} />;
     case 'clients':
       return <Clients place={place} />;
     case 'placement':

@@ -254,6 +254,11 @@ function brokerAnswer(request: BrokerRequest, address: string): BrokerReply {
     }
     case 'receive':
       return answered({ kind: 'received', messages: [message] });
+    case 'delayedList': {
+      const names = { messageId: '01AB', keys: ['order-7'], onceKey: null, recallHandle: 'AQ' };
+      const messages = [{ ...names, dueMs: 1_800_000_000_000 }];
+      return answered({ kind: 'delayedList', messages, hasMore: false, silent: [] });
+    }
     case 'recall':
       return answered({ kind: 'recalled', messageId: '01AB' });
     case 'messageTrace': {

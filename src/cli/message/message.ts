@@ -1,4 +1,4 @@
-/** `mq-raft message peek|tail|recall`. Reading a message does not consume it. */
+/** `mq-raft message peek|tail`. Reading a message does not consume it. */
 
 import type { Command } from 'commander';
 import { QueueOffset } from '../../base/units.ts';
@@ -8,15 +8,14 @@ import type { DeliveredMessage, ResetTarget, TopicDescription } from '../../prot
 import { offsetBefore } from '../../protocol/fork-offsets.ts';
 import { brokerGroupOption } from '../change/change-options.ts';
 import { usageError } from '../invocation/cli-error.ts';
-import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
 import { Interrupted } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { type Place, parsePlace, targetOf } from '../invocation/past-time.ts';
 import { noteAbsence } from '../invocation/silent-groups.ts';
 import { requireConfirmed } from '../invocation/unconfirmed.ts';
-import { jsonLine } from '../output/json.ts';
 import { expandedBody } from './body.ts';
+import { addDelayedCommands } from './delayed.ts';
 import { messageJson, messageText } from './message-output.ts';
 import { addMessageSearch } from './message-search.ts';
 
@@ -77,16 +76,7 @@ export function addMessageCommand(program: Command, run: Run): Command {
     .action((topic: string, options: TailOptions, command: Command) =>
       run(command, (invocation) => tail(invocation, topic, options)),
     );
-  message
-    .command('recall')
-    .description('cancel a delayed message before it is due')
-    .argument('<topic>', 'its topic')
-    .argument('<handle>', 'recall handle, from the receipt of the send')
-    .option(...DRY_RUN_OPTION)
-    .addHelpText('after', '\nExamples:\n  mq-raft message recall reminders AQB3cmVt...')
-    .action((topic: string, handle: string, options: DryRunFlag, command: Command) =>
-      run(command, (invocation) => recall(invocation, topic, handle, options), 'write'),
-    );
+  addDelayedCommands(message, run);
   return message;
 }
 
@@ -97,23 +87,6 @@ Examples:
   mq-raft message peek orders
   mq-raft message peek orders --from 2026-11-20T10:03:00Z --limit 100
   mq-raft message peek orders --queue 2 --from 1500`;
-
-async function recall(
-  invocation: Invocation,
-  topic: string,
-  handle: string,
-  { dryRun }: DryRunFlag,
-): Promise<CliExit> {
-  const { client, output, print, signal } = invocation;
-  const messageId = await client().recall(topic, handle, { signal, isDryRun: dryRun === true });
-  if (dryRun) return printDryRun(invocation, `recall message ${messageId} of topic ${topic}`);
-  print(
-    output === 'json'
-      ? jsonLine({ kind: 'recalled', topic, messageId })
-      : `message ${messageId} of topic ${topic} is recalled and will not be delivered\n`,
-  );
-  return CLI_EXIT.ok;
-}
 
 type Queue = Located<TopicDescription['queues'][number]>;
 

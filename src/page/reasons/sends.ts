@@ -4,6 +4,9 @@ import type { SENDS } from '../../protocol/failures/sends.ts';
 export const sendsZh: Readonly<Record<keyof typeof SENDS, string>> = {
   transactionDecided:
     '消息 {messageId} 的事务此前<outcome>：以第一次裁决为准，本次<decision>不起作用。',
+  recallTooLate: '消息 {messageId} 已不再等待：它已被投递，或早已撤回。',
+  recallHandleForeign: '该撤回句柄不属于主题“{topic}”的消息。请使用发送回执中的句柄。',
+  retriesNotRecalled: '消费者组的重试消息不能列出或撤回。如需跳过，请重置其消费位点。',
   noSuchMessageType: '不存在消息类型 {type}。',
   messageTypeRefused:
     '主题“{topic}”接受 {accepted} 类型的消息，而这条消息的类型是 {type}。允许该类型：mq-raft topic set {topic} --type {needed}',

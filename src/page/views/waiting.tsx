@@ -57,7 +57,7 @@ function Delayed({ waits }: { readonly waits: Waits }): VNode {
           columns={[
             {
               title: waiting.topic,
-              cell: ({ topic }) => <NameLink view="topics" name={topic} />,
+              cell: ({ topic }) => <NameLink view="waiting" name={topic} />,
             },
             {
               title: waiting.count,

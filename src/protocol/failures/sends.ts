@@ -4,6 +4,18 @@ export const SENDS = {
     'invalidTransaction',
     'The transaction of message {messageId} was <outcome> before: the first decision stands, and this <decision> changes nothing.',
   ],
+  recallTooLate: [
+    'invalidHandle',
+    'Message {messageId} is no longer delayed: it was delivered, or recalled some time ago.',
+  ],
+  recallHandleForeign: [
+    'invalidHandle',
+    'The recall handle does not belong to a message of topic "{topic}". Take it from the receipt of the send.',
+  ],
+  retriesNotRecalled: [
+    'badRequest',
+    'The retries of a consumer group cannot be listed or recalled. Reset its offset to skip them.',
+  ],
   noSuchMessageType: ['badRequest', 'Unknown message type {type}.'],
   messageTypeRefused: [
     'typeNotAccepted',

@@ -43,6 +43,7 @@ import {
 import { groupChange, groupDelete, groupDescribe, groupList, groupPut } from './consumer-groups.ts';
 import { deadLetterList, deadLetterReplay } from './dead-letters.ts';
 import type { AnswerOf, RequestForm, RequestOf } from './define-request.ts';
+import { delayedList } from './delayed.ts';
 import { discardPlan } from './discards.ts';
 import { exportSave, exportSurvey, queueRead } from './exports.ts';
 import { FAIL_OVER_REQUESTS } from './fail-over.ts';
@@ -136,6 +137,7 @@ const REQUESTS = [
   transactionProducers,
   transactionCheck,
   transactionList,
+  delayedList,
   deadLetterList,
   deadLetterReplay,
   topicChange,

@@ -14,6 +14,13 @@ const head = {
   properties: field(4, list({ name: field(1, text), value: field(2, text) })),
 };
 
+/** A send with a delivery time. A recalled message with that time and equal contents still has the key. */
+const timer = {
+  deliverAtMs: field(1, u64),
+  contents: field(2, text),
+  head: field(3, message(head)),
+};
+
 /** The message that has a key, with its receipt. */
 const holder = {
   ...receipt,
@@ -40,7 +47,14 @@ export const keyHolders = defineRequest('keyHolders', 2066, {
     topic: field(1, text),
     topicId: field(2, text),
     /** A message that was stored at or before `afterMs` counts only while it is held. */
-    keys: field(3, list({ key: field(1, text), afterMs: field(2, u64) })),
+    keys: field(
+      3,
+      list({
+        key: field(1, text),
+        afterMs: field(2, u64),
+        timer: field(3, optional(message(timer))),
+      }),
+    ),
   },
   answer: answer('keyHolders', 2066, {
     /** `number` is the position in `keys`. */
@@ -55,5 +69,6 @@ export const keyHolders = defineRequest('keyHolders', 2066, {
 });
 
 export type ContentsHead = ValueOf<typeof head>;
+export type SoughtTimer = ValueOf<typeof timer>;
 export type KeyHolder = ValueOf<typeof holder>;
 export type KeyHoldersRequest = RequestOf<typeof keyHolders>;

@@ -82,7 +82,7 @@ export class CommandEvents {
   #aboutHeld(copy: StoredMessage, command: Command): Finding | null {
     const holdId = () => this.#facts.holdIdOf(copy);
     if (command.kind === 'holdPostpone' || command.kind === 'holdPark') {
-      // A delayed message is postponed only after a purge, to keep its once key.
+      // A delayed message is postponed only after a purge or a recall, to keep its once key.
       if (command.holdId !== holdId() || !copy.properties.has(MESSAGE_PROPERTY.transactional))
         return null;
       return { event: command.kind === 'holdPark' ? 'parked' : 'checked' };

@@ -8,4 +8,6 @@ export * from '../../../src/broker/group/messaging/holds/recall-message.ts';
 const isPlanted = process.env['MQ_RAFT_CANARY'] === 'recall-unheard';
 
 export const holdHandlers: typeof original = (context) =>
-  isPlanted ? { recall: decided(() => ({ kind: 'recalled', messageId: '' })) } : original(context);
+  isPlanted
+    ? { ...original(context), recall: decided(() => ({ kind: 'recalled', messageId: '' })) }
+    : original(context);

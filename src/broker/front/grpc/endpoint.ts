@@ -33,6 +33,7 @@ import { EndpointCounters, type EndpointCounts } from './counters.ts';
 import type { Environment } from './environment.ts';
 import { LargeRequests } from './large-requests.ts';
 import { CLOSE_GRACE_MS } from './limits.ts';
+import { listDelayedMessages } from './list-delayed.ts';
 import { heartbeat, notifyClientTermination } from './liveness.ts';
 import { OpenConnections } from './open-connections.ts';
 import { Port } from './port.ts';
@@ -191,6 +192,7 @@ export function implementation(environment: Environment) {
     queryOffset: unary(e, 'QueryOffset', queryOffset),
     endTransaction: unary(e, 'EndTransaction', endTransaction),
     recallMessage: unary(e, 'RecallMessage', recallMessage),
+    listDelayedMessages: unary(e, 'ListDelayedMessages', listDelayedMessages),
     syncLiteSubscription: unary(e, 'SyncLiteSubscription', syncLiteSubscription),
   };
   const streams = {

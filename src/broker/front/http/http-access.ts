@@ -25,7 +25,7 @@ const PUBLIC = new Set([
 ]);
 
 /** These queries show messages of the topic that they name. */
-const OF_TOPIC = ['find', 'message', 'trace', 'row', 'rows', 'queued'];
+const OF_TOPIC = ['delayed', 'find', 'message', 'trace', 'row', 'rows', 'queued'];
 
 /** These paths show the messages of all topics, or the users and what they did. */
 const FOR_OPERATORS = new Set(

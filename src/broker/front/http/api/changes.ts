@@ -89,6 +89,8 @@ const decision = z.object({
   decision: z.enum(DECISIONS),
 });
 
+const recall = z.object({ topic: z.string(), handle: z.string() });
+
 const testMessage = z.object({
   topic: z.string(),
   messageId: z.string().regex(/^[0-9A-F]{32}$/),
@@ -161,6 +163,11 @@ export function changeHandlers(sources: PageSources): Readonly<Record<keyof Chan
         return { queues: done };
       },
     ),
+    recall: change<'recall', typeof recall>(recall, ({ handle: named, topic }) => {
+      const { group, handle } = readHandle(named, cluster.groups);
+      const request = { kind: 'recall', topic, handle } as const;
+      return cluster.ask(group ?? sources.identity.groupId, request, timeoutMs);
+    }),
     decide: change<'decide', typeof decision>(decision, async ({ transactionId, ...order }) => {
       const [only = ''] = cluster.groups;
       const { group: brokerGroup, handle } = readHandle(transactionId, cluster.groups);

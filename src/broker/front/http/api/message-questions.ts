@@ -21,7 +21,7 @@ import {
 import type { PageSources, Rows, SilentGroup } from './page-sources.ts';
 import type { QuestionHandlers, Visitor } from './sign-in.ts';
 
-type Kind = 'find' | 'message' | 'trace' | 'row' | 'queued' | 'letters' | 'waiting';
+type Kind = 'find' | 'message' | 'trace' | 'row' | 'queued' | 'letters' | 'waiting' | 'delayed';
 
 const { callMs, lettersMax, lettersReadMax, messagesMax, rowsMax, transactionsMax } = API_LIMITS;
 
@@ -71,6 +71,11 @@ export function messageQuestions(
     letters: ({ group, brokerGroup = '', before = '' }) =>
       letterPage(sources, String(group), brokerGroup, before),
     waiting: (_asks, visitor) => waiting(sources, topics, visitor),
+    delayed: ({ topic = '', key = '' }) => {
+      const request = { topic, key, fromMs: 0, countMax: rowsMax, isPassed: false };
+      const asked = { kind: 'delayedList', ...request } as const;
+      return cluster.ask(sources.identity.groupId, asked, API_LIMITS.listMs);
+    },
   };
 }
 

@@ -1,13 +1,13 @@
 /** The leader task that delivers delayed messages, passes on outbound ones, and forgets ended holds when they are due. */
 
 import type { RecordResult } from '../../../../store/state/derived-state.ts';
-import { PURGED } from '../../../../store/state/features/holds/commands.ts';
 import { HOLD_KIND, type Hold } from '../../../../store/state/tables/holds/hold-table.ts';
 import { isExpected } from '../../../common/leadership-lost.ts';
 import { HOLDS } from '../../../common/limits/produce.ts';
 import type { GroupContext, LeaderTask } from '../../core/context.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
 import { periodMsOf } from '../once/period.ts';
+import { keepsKey } from '../once/recalled-keys.ts';
 import { DueDeliverer } from './due-deliverer.ts';
 import { DueTimes } from './due-times.ts';
 import { passOutbound } from './outbox.ts';
@@ -52,7 +52,7 @@ export class DueHoldsTask implements LeaderTask {
 
 /**
  * The outcome of a hold is kept for a while, to answer repeated requests. This deletes the expired ones, except those of
- * purged messages whose once key is within a period that has grown since.
+ * purged or recalled messages whose once key is within the period.
  */
 async function forgetEnded(context: GroupContext): Promise<'done' | 'failed'> {
   const { state, time, proposer } = context;
@@ -61,7 +61,7 @@ async function forgetEnded(context: GroupContext): Promise<'done' | 'failed'> {
     for (const topic of state.holds.topicsDue(HOLD_KIND.ended, atMs)) {
       const ended = state.holds.due(topic, HOLD_KIND.ended, atMs, HOLDS.batchCountMax);
       const keyEndMsOf = ({ outcome, physicalOffset }: Hold) =>
-        outcome === PURGED && physicalOffset >= state.logStart.offset
+        keepsKey(state, outcome) && physicalOffset >= state.logStart.offset
           ? (state.storeTimeFrom(physicalOffset) ?? 0) + periodMsOf(state, topic)
           : 0;
       const kept = ended

@@ -4,15 +4,16 @@
  */
 
 import { assert } from '../../../../base/assert.ts';
+import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { RECALLED } from '../../../../store/state/features/holds/commands.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
-import { BrokerError } from '../../../common/broker-api.ts';
 import { HOLDS } from '../../../common/limits/produce.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { freshAnswer } from '../../core/leader/fresh-answer.ts';
-import { decided, type Handlers } from '../../core/leader/handlers.ts';
+import { decided, type Handlers, read } from '../../core/leader/handlers.ts';
 import { holdKey } from '../../core/leader/message-locks.ts';
 import { decodeHoldHandle, type HoldName, mayBeNamedBy } from '../../core/messages/hold-handle.ts';
+import { listDelayed } from './list-delayed.ts';
 
 /** @returns the id of the recalled message */
 export async function recallMessage(
@@ -65,21 +66,16 @@ async function recall(
       return { isNew: true };
     }
   }
-  throw new BrokerError(
-    'invalidHandle',
-    `Message ${messageId} is no longer delayed: it was delivered, or recalled some time ago.`,
-  );
+  throw brokerError('recallTooLate', { messageId });
 }
 
-function foreignHandle(topic: string): BrokerError {
-  return new BrokerError(
-    'invalidHandle',
-    `The recall handle does not belong to a message of topic "${topic}". Take it from the receipt of the send.`,
-  );
+function foreignHandle(topic: string): Error {
+  return brokerError('recallHandleForeign', { topic });
 }
 
-export function holdHandlers(context: GroupContext): Handlers<'recall'> {
+export function holdHandlers(context: GroupContext): Handlers<'recall' | 'delayedList'> {
   return {
+    delayedList: read((request, call) => listDelayed(context, request, call)),
     recall: decided(async (request) => ({
       kind: 'recalled',
       messageId: await recallMessage(context, request),

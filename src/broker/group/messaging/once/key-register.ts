@@ -4,6 +4,7 @@
  * Invariant: a key is claimed in a turn in which this broker group owns every queue of the topic, the earlier owners have
  * reported it absent since that ownership began, and no record or claim here has it. The claim lasts until the record is applied.
  */
+import type { Timing } from '../../../../protocol/message-contents.ts';
 import type { KeyHolder } from '../../../../protocol/requests/once-keys.ts';
 import { noSoleOwner } from '../../../../protocol/stored-elsewhere.ts';
 import { isFixed, type TopicLayout } from '../../../../protocol/topic-layout.ts';
@@ -14,6 +15,7 @@ import { type Handlers, read } from '../../core/leader/handlers.ts';
 import { type Differences, differencesOf } from './contents.ts';
 import { answerAboutKeys, combined, EarlierKeys } from './earlier-keys.ts';
 import { OwnKeys } from './own-keys.ts';
+import { timerOf } from './recalled-keys.ts';
 import { RepeatCounter } from './repeat-counter.ts';
 
 /** The proof that this broker group decides about a topic's keys. Valid for one turn. */
@@ -37,6 +39,8 @@ interface Finding {
 export interface KeyUse {
   readonly key: string;
   readonly message: OutgoingMessage;
+  /** Only a send has it. */
+  readonly timing?: Timing;
   /** An equal message at this stage does not count as a holder. */
   readonly replaces?: KeyHolder['stage'] | null;
   /** A search that runs, or has failed. */
@@ -125,7 +129,8 @@ export class KeyRegister {
     afterMs: number,
   ): Promise<Finding> {
     const { state } = this.#context;
-    const sought = { key: use.key, afterMs };
+    const timer = await timerOf(this.#context, use);
+    const sought = { key: use.key, afterMs, timer };
     const before = earlier.mayHaveAfter(afterMs) ? await earlier.find(sought) : null;
     const here = state.tables.onceKeys.mayHave(topicNumber, use.key)
       ? await this.#own.find(topic, sought)

@@ -1,6 +1,7 @@
 /**
  * Which message has a key in this broker group's log. A message in a queue has it for the period, even after a purge. A
  * held one has it while it waits, and then hands it to its record in the queue, or frees it by a rollback or recall.
+ * A recalled one still has it against its own repeats.
  */
 import { viewOf } from '../../../../base/bytes.ts';
 import { CorruptionError } from '../../../../base/errors.ts';
@@ -16,7 +17,7 @@ import {
   type StoredMessage,
 } from '../../../../protocol/message/message-record.ts';
 import { contentsOf } from '../../../../protocol/message-contents.ts';
-import type { KeyHolder } from '../../../../protocol/requests/once-keys.ts';
+import type { KeyHolder, SoughtTimer } from '../../../../protocol/requests/once-keys.ts';
 import { PURGED } from '../../../../store/state/features/holds/commands.ts';
 import { isPassedOn } from '../../../../store/state/features/holds/outbound.ts';
 import { ViewRevoked } from '../../../../store/state/kv/kv-store.ts';
@@ -32,11 +33,13 @@ import { heldPlaceOf } from '../../core/messages/hold-records.ts';
 import { readRecordAt } from '../../core/messages/message-reader.ts';
 import { describeContents, differencesOf } from './contents.ts';
 import { ONCE } from './limits.ts';
+import { repeatsRecalled } from './recalled-keys.ts';
 
 export interface SoughtKey {
   readonly key: string;
   /** A message that was stored at or before this time counts only while it is held. */
   readonly afterMs: number;
+  readonly timer?: SoughtTimer | undefined;
 }
 
 interface Found {
@@ -98,7 +101,8 @@ export class OwnKeys {
     );
   }
 
-  async #search(topic: string, { key, afterMs }: SoughtKey): Promise<Found> {
+  async #search(topic: string, sought: SoughtKey): Promise<Found> {
+    const { afterMs, key, timer } = sought;
     const { proposer, replica, state } = this.#context;
     proposer.requireTerm();
     const topicNumber = state.topicNumber(topic);
@@ -115,7 +119,8 @@ export class OwnKeys {
       if (isHeld(message)) await holds.warm({ topicNumber, physicalOffset });
       const hold = isHeld(message) ? holds.get({ topicNumber, physicalOffset }) : null;
       const isWaiting = hold !== null && hold.holdKind !== HOLD_KIND.ended;
-      const stage = stageOf(this.#context, message, hold);
+      const isRepeated = timer && (await repeatsRecalled(this.#context, timer, message, hold));
+      const stage = isRepeated ? 'purged' : stageOf(this.#context, message, hold);
       if (stage === null || (!isWaiting && message.storeTimestampMs <= afterMs)) continue;
       const holdId = holdIdIn(viewOf(record), messageLayoutAt(viewOf(record), 0)) || hold?.holdId;
       const tries =
@@ -134,7 +139,7 @@ export class OwnKeys {
     if (leaving !== null) return { holder: leaving, newestOffset };
     // A held message may have been delivered or carried forward during the reads.
     const isOutdated = offsets.length > 0 && (this.offsetsOf(topic, key)[0] ?? -1) > newestOffset;
-    return isOutdated ? this.#search(topic, { key, afterMs }) : { holder: null, newestOffset };
+    return isOutdated ? this.#search(topic, sought) : { holder: null, newestOffset };
   }
 }
 

@@ -100,8 +100,9 @@ export const holdPostpone = defineCommand(holdPostponeFormat, {
   apply: (tables, { topic, holdId, dueMs }): HoldPostponedResult => {
     const number = tables.topics.get(topic)?.number ?? null;
     const found = number === null ? null : tables.holds.get(number, holdId);
-    // The outcome of a purge is kept only for the message's once key, whose period can grow.
-    const isFinal = found?.holdKind === HOLD_KIND.ended && found.outcome !== PURGED;
+    // The outcome of a purge or a recall is kept for the message's once key.
+    const isFinal =
+      found?.holdKind === HOLD_KIND.ended && ![PURGED, RECALLED].includes(found.outcome);
     if (number === null || found === null || isFinal) {
       return { kind: 'holdPostponed', rounds: 0 };
     }
