@@ -21,7 +21,7 @@ import { ownerRelayName, RELAY_SUFFIX } from '../base/broker-group-name.ts';
 import { clusterNameOf } from '../base/cluster-name.ts';
 import { machineOf } from '../base/machine.ts';
 import type { ClassicPort, Registration } from '../protocol/nodes/name-server.ts';
-import { TRACE_TOPIC } from '../protocol/reserved-topics.ts';
+import { isBuiltIn } from '../protocol/reserved-topics.ts';
 import { PUNCTUAL_SILENCE_MS_MAX } from './limits.ts';
 import { withRosters } from './rosters.ts';
 import { type GroupRegistrations, topicPlacesOf } from './route-table.ts';
@@ -161,8 +161,8 @@ function listingsOf(
     if (group.isRetired && (home === undefined || byName.has(name))) continue;
     byName.set(name, { ...group, ...shape, name });
   }
-  if (byName.size > 0 || topic !== TRACE_TOPIC) return [...byName.values()];
-  // A client sends no trace without a route, and the first trace creates the topic.
+  if (byName.size > 0 || !isBuiltIn(topic)) return [...byName.values()];
+  // A client sends nothing without a route, and the first message creates the topic.
   return classicGroups(said).flatMap((group) =>
     group.isRetired ? [] : { ...group, ...ONE_QUEUE },
   );

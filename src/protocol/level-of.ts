@@ -119,4 +119,6 @@ export const LEVEL_OF = {
   plans: 7,
   /** The filters of a consumer group's members are recorded, and none skips a message that another wants (ADR-37). */
   memberFilters: 7,
+  /** Messages for several topics are stored wholly or not at all (ADR-42). */
+  bundles: 7,
 } as const;

@@ -8,6 +8,24 @@ export const RESERVED_PREFIXES = [DEAD_LETTER_PREFIX, RETRY_PREFIX, LITE_PREFIX]
 /** Classic clients write their traces here. It is an ordinary topic, except that its first message always creates it. */
 export const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC';
 
+/** A send to a topic whose name begins like this is a bundle (ADR-42). Every user may send to this one, and its first bundle creates it. */
+export const BUNDLE_TOPIC = '%BUNDLE%';
+const BUNDLE_TOPICS = /^([^%]+%)?%BUNDLE%/;
+
+export function isBundleTopic(topic: string): boolean {
+  return topic.includes('%') && BUNDLE_TOPICS.test(topic);
+}
+
+/** @returns `NAMESPACE%`; empty if the topic has none */
+export function namespaceOfBundleTopic(topic: string): string {
+  return BUNDLE_TOPICS.exec(topic)?.[1] ?? '';
+}
+
+/** Whether the topic has a route before its first message, which creates it whatever the settings say. */
+export function isBuiltIn(topic: string): boolean {
+  return topic === TRACE_TOPIC || topic === BUNDLE_TOPIC;
+}
+
 export function deadLetterTopicOf({
   group,
   deadLetterTopic,

@@ -13,6 +13,7 @@ import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define
 import { UNUSED_MS_MIN } from '../../src/protocol/requests/unused-groups.ts';
 import type { FieldType } from '../../src/protocol/wire/record-fields.ts';
 import { outgoing } from './broker-fixture.ts';
+import { bodyOf } from './bundle-scene.ts';
 import { type Names, TENANTS } from './tenant-scene.ts';
 
 export type Form = RequestForm<AnyMessage, AnyMessage>;
@@ -71,6 +72,11 @@ export class RequestDrawer {
     ]);
     // The plain sends of the classic port have no `sends`.
     if (kind === 'sendDrafts' && this.#one([true, false])) values.push(['sends', []]);
+    // The topics of the parts need not be among those that the request names.
+    if (kind === 'sendBundle') {
+      const body = bodyOf([{ topic: this.#topic(), body: 'part' }]);
+      values.push(['messages', [outgoing({ topic: '%BUNDLE%', body })]]);
+    }
     // The groups of the scene are in use, so only this one is not refused.
     if (kind === 'groupPrune' && this.#one([true, false])) values.push(['group', ABSENT_GROUP]);
     // Their `to` is a list of broker groups, and the scene has one group, in which only a rebalance can be planned.

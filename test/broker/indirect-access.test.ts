@@ -62,6 +62,7 @@ class Rules {
 
   onTopic(topic: string, action?: Action): boolean {
     const [, kind, name = topic] = /^%(RETRY|DLQ|LITE)%(.*)/.exec(topic) ?? [];
+    if (topic === '%BUNDLE%') return action !== 'sub';
     if (kind === undefined) return this.has('topic', name, action);
     if (kind === 'LITE') return this.onTopic(name, action);
     return this.has('group', name, action === 'pub' ? 'sub' : action);

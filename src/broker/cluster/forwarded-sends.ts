@@ -27,7 +27,8 @@ const PROPERTIES_LENGTH_SIZE_BYTES = 2;
 /** The request as this node passes it to another broker group. Only classic sends change. @throws BrokerError */
 export function passedOn<R extends BrokerRequest>(request: R, entryGroup: string): R {
   if (request.kind === 'sendDrafts') return { ...request, ...markedDrafts(request, entryGroup) };
-  return request.kind === 'send' ? { ...request, ...markedSend(request, entryGroup) } : request;
+  const isSend = request.kind === 'send' || request.kind === 'sendBundle';
+  return isSend ? { ...request, ...markedSend(request, entryGroup) } : request;
 }
 
 function markedSend(send: Send, entryGroup: string): Send {
@@ -47,7 +48,8 @@ export function withStoringGroup<A extends BrokerResponse>(
     const { brokerGroup = askedGroup } = receipt;
     return { ...receipt, brokerGroup, groupNumber: numberOf(numbering, brokerGroup) };
   };
-  if (answer.kind === 'sent') return { ...answer, receipts: answer.receipts.map(located) };
+  if (answer.kind === 'sent' || answer.kind === 'bundleSent')
+    return { ...answer, receipts: answer.receipts.map(located) };
   if (answer.kind !== 'draftsSent') return answer;
   const outcomes = answer.outcomes.map((each) => ({
     ...each,

@@ -21,6 +21,7 @@ import type {
 } from '../common/broker-api.ts';
 import type { Numbering } from '../common/group-numbers.ts';
 import { CONSUME_LIMITS } from '../common/limits/consume.ts';
+import { followElsewhere } from './bundle-route.ts';
 import { type FixedViewOptions, fixedView } from './fixed-views.ts';
 import { passedOn, withStoringGroup } from './forwarded-sends.ts';
 import type { Gateway } from './gateway.ts';
@@ -77,7 +78,10 @@ export class Router {
       case 'orderHome':
       case 'holder': {
         const holder = await this.locate(route.topic, route.to === 'orderHome', context);
-        return this.#ask(holder, request, context);
+        if (request.kind !== 'sendBundle') return this.#ask(holder, request, context);
+        return followElsewhere(this.#options.clock, holder, context, (each) =>
+          ask(each, request, context),
+        );
       }
       case 'holdersRoundRobin':
         assert(request.kind === 'receive', 'only polls go to groups in turn');

@@ -38,7 +38,8 @@ export class HeldBodies {
 }
 
 export function bodyBytesOf(request: BrokerRequest): number {
-  if (request.kind === 'send' || request.kind === 'sendCheck') return bodySizeOf(request);
+  if (request.kind === 'send' || request.kind === 'sendCheck' || request.kind === 'sendBundle')
+    return bodySizeOf(request);
   return request.kind === 'sendDrafts' ? request.drafts.length : 0;
 }
 

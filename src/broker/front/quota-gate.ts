@@ -95,6 +95,7 @@ export function chargedTo(principal: Principal, request: BrokerRequest): BrokerR
   const quotaUser = principal.kind === 'user' ? principal.name : undefined;
   switch (request.kind) {
     case 'send':
+    case 'sendBundle':
     case 'receive':
     case 'pull':
       // V8 builds a literal with a spread on a slow path.
@@ -111,7 +112,8 @@ export function chargedTo(principal: Principal, request: BrokerRequest): BrokerR
 }
 
 function subjectsOf(request: BrokerRequest, user: string | undefined): Subjects | null {
-  if (request.kind === 'send') return { user, topic: request.messages[0]?.topic };
+  if (request.kind === 'send' || request.kind === 'sendBundle')
+    return { user, topic: request.messages[0]?.topic };
   if (request.kind !== 'receive' && request.kind !== 'pull') return null;
   return { user, topic: request.topic, group: request.group };
 }

@@ -43,6 +43,9 @@ import { accountHandlers } from './messaging/account/handlers.ts';
 import { activityHandlers } from './messaging/activity/handlers.ts';
 import { TrafficHistory } from './messaging/activity/traffic-history.ts';
 import { ArchiveReconciler } from './messaging/archive/archive-reconciler.ts';
+import { takeParts } from './messaging/bundles/arriving-parts.ts';
+import { Bundles } from './messaging/bundles/bundles.ts';
+import { PartPlaces } from './messaging/bundles/part-places.ts';
 import { DeadLetterMover } from './messaging/dead-letters/dead-letter-mover.ts';
 import { DeadLetters } from './messaging/dead-letters/dead-letters.ts';
 import { AccessFreshness } from './messaging/follower/access-freshness.ts';
@@ -57,7 +60,7 @@ import { InvisibilityRenewer } from './messaging/pop/invisibility-renewer.ts';
 import { ReceiveMessage } from './messaging/pop/receive-message.ts';
 import { Claims } from './messaging/produce/claims.ts';
 import { produceHandlers } from './messaging/produce/handlers.ts';
-import { SendMessage } from './messaging/produce/send-message.ts';
+import { SendMessage, type SendMessageOptions } from './messaging/produce/send-message.ts';
 import type { SharedClientId } from './messaging/pull/group-members.ts';
 import { Pulling } from './messaging/pull/pulling.ts';
 import { putBackHandlers } from './messaging/put-back/handlers.ts';
@@ -178,12 +181,10 @@ export class Broker {
     const sending = { ...context, claims, lite, meters: this.meters, keys: putBack.keys };
     const deadLetters = new DeadLetters(context, putBack, ownership);
     const handlers = withQuotas(sending, {
-      ...produceHandlers(context, new SendMessage(sending)),
+      ...sendHandlers(sending),
       ...lite.handlers(),
       ...frontHandlers(context.askFront),
       ...holdHandlers(context),
-      ...inboundHandlers(context, putBack.keys),
-      ...transactionHandlers(context),
       ...consumeHandlers(context, { receiving, deadLetterMover, deadLetters, renewer }),
       ...spanHandlers(context, pulling.ownership, sync),
       ...pulling.handlers(),
@@ -360,4 +361,16 @@ export class Broker {
     }
     this.#holding.onApplied(results);
   }
+}
+
+/** The requests that store new messages. */
+function sendHandlers(sending: GroupContext & SendMessageOptions) {
+  const [sends, places] = [new SendMessage(sending), new PartPlaces(sending)];
+  const bundles = new Bundles({ ...sending, sends, places });
+  return {
+    ...produceHandlers(sending, sends),
+    ...bundles.handlers(),
+    ...inboundHandlers(sending, sending.keys, (pass) => takeParts(sending, places, pass)),
+    ...transactionHandlers(sending, bundles),
+  };
 }

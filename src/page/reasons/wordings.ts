@@ -17,6 +17,7 @@ import { sqlZh } from '../phrases/sql.ts';
 import { votersZh } from '../phrases/voters.ts';
 import { wordsZh } from '../phrases/words.ts';
 import { accessZh } from './access.ts';
+import { bundlesZh } from './bundles.ts';
 import { callsZh } from './calls.ts';
 import { operationsZh } from './operations.ts';
 import { sendsZh } from './sends.ts';
@@ -27,6 +28,7 @@ export const WORDINGS: Readonly<Record<Code, string>> = {
   ...callsZh,
   ...operationsZh,
   ...sendsZh,
+  ...bundlesZh,
   ...topicsZh,
   ...changesZh,
   ...clusterZh,

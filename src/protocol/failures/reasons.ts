@@ -7,12 +7,20 @@
 import type { FailureReason } from '../failure-reason.ts';
 import { PHRASES } from '../phrases/phrases.ts';
 import { ACCESS } from './access.ts';
+import { BUNDLES } from './bundles.ts';
 import { CALLS } from './calls.ts';
 import { OPERATIONS } from './operations.ts';
 import { SENDS } from './sends.ts';
 import { TOPICS } from './topics.ts';
 
-export const REASONS = { ...ACCESS, ...CALLS, ...OPERATIONS, ...SENDS, ...TOPICS } as const;
+export const REASONS = {
+  ...ACCESS,
+  ...BUNDLES,
+  ...CALLS,
+  ...OPERATIONS,
+  ...SENDS,
+  ...TOPICS,
+} as const;
 
 export type Declared = keyof typeof REASONS;
 /** A failure or a phrase. */

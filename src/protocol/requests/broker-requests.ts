@@ -25,6 +25,7 @@ import { accountDay, accountExport, lossesMend, topicAccount, topicLosses } from
 import { activity, diagnostics, groupDetails, nodeConsumers } from './activity.ts';
 import { archiveReport } from './archive.ts';
 import { auditSearch } from './audit.ts';
+import { outboundAwait, sendBundle } from './bundles.ts';
 import { CallCodec, type CallOf, type ReplyOf } from './call-codec.ts';
 import { leftMs, optional, term } from './call-fields.ts';
 import { CATALOGUE_REQUESTS } from './catalogue.ts';
@@ -114,6 +115,8 @@ const REQUESTS = [
   send,
   sendDrafts,
   sendCheck,
+  sendBundle,
+  outboundAwait,
   receiptHeard,
   receive,
   ack,

@@ -59,7 +59,7 @@ const outcome = {
   reason: field(6, failureReason),
 };
 
-const sendFields = {
+export const sendFields = {
   messages: field(1, list(contents)),
   /** Identifies the sender for de-duplication. Absent from the command line. */
   clientId: field(2, optional(text)),
@@ -120,7 +120,7 @@ function routeOfSend(topic: string, isOrdered: boolean): TopicRouting {
   return { to: isOrdered ? 'orderHome' : 'holder', topic };
 }
 
-function withNamedHandles<A extends { readonly receipts: readonly SendReceipt[] }>(
+export function withNamedHandles<A extends { readonly receipts: readonly SendReceipt[] }>(
   sent: A,
   name: (handle: string) => string,
 ): A {

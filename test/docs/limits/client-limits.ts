@@ -4,6 +4,7 @@ import { withDefaults } from '../../../src/protocol/cluster-settings.ts';
 import { TURN_INPUT_BYTES } from '../../../src/rpc/http2-sockets.ts';
 import {
   admission,
+  bundle,
   capacity,
   classic,
   common,
@@ -91,6 +92,11 @@ export const CLIENT_SECTIONS: readonly Section[] = [
       [
         'Bodies of one batch, and the highest value of that setting',
         size(MESSAGE.sendSizeBytesMax),
+        'refused',
+      ],
+      [
+        'Parts of a bundle',
+        `${count(bundle.BUNDLE_LIMITS.partsMax)}, within the limit of one body`,
         'refused',
       ],
       [

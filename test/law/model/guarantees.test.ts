@@ -12,6 +12,7 @@ const IS_FAULT = 'The law counts its cause as a fault, during which a try may fa
 
 /** The exceptions that no excuse cites: words of the row, and why the law needs none. */
 const WITHOUT_EXCUSE: Readonly<Record<string, string>> = {
+  'A bundle with parts in several': 'Each part has the excuses of any message, and no others',
   'the disk is full': IS_FAULT,
   'a send with a key': `${IS_FAULT}, or finds the open transaction`,
   'a node does not know that its users are current': IS_FAULT,

@@ -5,6 +5,7 @@ import type { Need, Needs } from '../../../protocol/security/access.ts';
 import { KEY_USER } from '../../../protocol/security/signature.ts';
 import { authorize } from '../../common/authorize.ts';
 import { BrokerError } from '../../common/broker-api.ts';
+import { BUNDLE_TOPIC } from '../../common/names.ts';
 import type { User } from '../../common/views.ts';
 import type { Authenticator, AuthenticatorOptions, Client } from './authenticator.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
@@ -64,7 +65,9 @@ export class Permissions {
     if (needs === 'operator') {
       return brokerError('superUserNeeded', { user: user.user });
     }
-    const missing = needs.find((need) => !this.#isAllowed(user, need, principal.from));
+    const missing = needs.find(
+      (need) => !isForAll(need) && !this.#isAllowed(user, need, principal.from),
+    );
     return missing === undefined ? null : denial(user, missing);
   }
 
@@ -86,6 +89,11 @@ export class Permissions {
 }
 
 const NO_VERDICTS: readonly Verdict[] = [];
+
+/** The topics of its parts decide who may send a bundle. */
+function isForAll({ resource, name, anyOf }: Need): boolean {
+  return name === BUNDLE_TOPIC && resource === 'topic' && anyOf.includes('pub');
+}
 
 /** For two needs with the same name. */
 function isSameRight({ resource, anyOf }: Need, other: Need): boolean {

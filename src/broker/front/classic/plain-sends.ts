@@ -27,6 +27,7 @@ import {
 import { NEVER } from '../../common/call-scope.ts';
 import { NAME_LIMITS } from '../../common/limits/metadata.ts';
 import { senderOf } from '../../common/message-identity.ts';
+import { isBundleTopic } from '../../common/names.ts';
 import type { Begun } from '../admission/send-window.ts';
 import { NO_LISTENER, type ProducerConnection } from './clients/producer-connection.ts';
 import { admitted, requestNameOf } from './dispatch.ts';
@@ -136,8 +137,7 @@ export class PlainSends {
     const { bodyAt, bornTimestampMs } = reader;
     const { head } = producer;
     const topic = topicNameAt(frame.bytes, reader.topicFrom, reader.topicTo);
-    if (head === null || topic.length > NAME_LIMITS.topicLengthMax || isRetryTopic(topic))
-      return false;
+    if (head === null || !isPlainTopic(topic)) return false;
     const signed = this.#environment.access.isOn ? reader.sortedFields(frame) : null;
     const body = new Uint8Array(view.buffer, view.byteOffset + bodyAt, frame.to - bodyAt);
     const messages = this.#messages;
@@ -261,6 +261,12 @@ export class PlainSends {
       connection.settleTaken(answeredCount, this.#answers.take());
     }
   };
+}
+
+function isPlainTopic(topic: string): boolean {
+  return (
+    topic.length <= NAME_LIMITS.topicLengthMax && !isRetryTopic(topic) && !isBundleTopic(topic)
+  );
 }
 
 function isNewHere({ duplicate, brokerGroup }: SendReceipt): boolean {

@@ -19,6 +19,7 @@ import {
 import { NEVER } from '../../common/call-scope.ts';
 import { nameOfFirstSend, nameOfSend, tellerOf, toldKeyOf } from '../../common/first-sends.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../common/limits/produce.ts';
+import { askToStore } from '../bundles.ts';
 import type { Sight } from './clients/last-sends.ts';
 import { NO_LISTENER, type Recipient } from './clients/producer-connection.ts';
 import type { Environment } from './environment.ts';
@@ -133,7 +134,7 @@ async function storeAnew(
   positions: readonly number[],
   environment: Environment,
 ): Promise<readonly SendReceipt[]> {
-  const { clock, gateway } = environment;
+  const { clock } = environment;
   if (clock.monotonicMs() >= context.deadlineAtMonotonicMs) {
     throw new BrokerError(
       'timeout',
@@ -144,5 +145,5 @@ async function storeAnew(
   if (recipient !== NO_LISTENER && isOvertaken()) throw brokerError('repeatOvertaken');
   const clientId = own + suffixOf('repeat', environment);
   const messages = positions.map((at) => request.messages[at]!); // one for each receipt
-  return (await ask(gateway, { ...request, clientId, messages }, context)).receipts;
+  return (await askToStore(environment, { ...request, clientId, messages }, context)).receipts;
 }

@@ -11,16 +11,16 @@ import {
   SEND_V2,
   type SendHeader,
 } from '../../../protocol/remoting/requests.ts';
-import {
-  ask,
-  type CallContext,
-  type OutgoingMessage,
-  type SendReceipt,
-  type SendRequest,
-  type SendResult,
+import type {
+  CallContext,
+  OutgoingMessage,
+  SendReceipt,
+  SendRequest,
+  SendResult,
 } from '../../common/broker-api.ts';
 import { MESSAGE_LIMITS } from '../../common/limits/messages.ts';
 import { hashOf, senderOf } from '../../common/message-identity.ts';
+import { askToStore } from '../bundles.ts';
 import { type Answer, OK } from './answer.ts';
 import { NO_LISTENER } from './clients/producer-connection.ts';
 import { type Environment, type Handler, outlivingPeer, type Peer, within } from './environment.ts';
@@ -98,8 +98,8 @@ export function answerToSend(
 }
 
 function store(frame: Frame, request: SendRequest, context: CallContext, environment: Environment) {
-  const { admission, clock, gateway } = environment;
-  const sent = ask(gateway, request, context);
+  const { admission, clock } = environment;
+  const sent = askToStore(environment, request, context);
   const begun = admission.begin(frame.body.length, clock.monotonicMs());
   const end = (isStored: boolean) => () => admission.end(begun, isStored);
   sent.then(end(true), end(false));

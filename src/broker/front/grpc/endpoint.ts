@@ -18,6 +18,7 @@ import { type EndpointLogger, SILENT_LOGGER } from '../endpoint-logger.ts';
 import type { QuotaGate } from '../quota-gate.ts';
 import type { Sessions } from '../sessions/sessions.ts';
 import { type HostPort, parseHostPort } from './addresses.ts';
+import { withBundles } from './bundles.ts';
 import { BackgroundCalls } from './clients/background-calls.ts';
 import { type ClassicUse, ClientDrain } from './clients/client-drain.ts';
 import { ClientRegistry } from './clients/client-registry.ts';
@@ -170,7 +171,7 @@ export function implementation(environment: Environment) {
   const unaryCalls = {
     queryRoute: unary(e, 'QueryRoute', queryRoute, usesTopic),
     queryAssignment: unary(e, 'QueryAssignment', queryAssignment, consumesTopic),
-    sendMessage: writing(e, sendMessage),
+    sendMessage: withBundles(e, writing(e, sendMessage)),
     ackMessage: writing(e, ackMessage),
     changeInvisibleDuration: unary(
       e,

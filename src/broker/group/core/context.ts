@@ -82,6 +82,8 @@ export interface CatalogueAccess {
   reached(brokerGroup: string): Promise<void>;
   /** Brings in a topic that a client has created. Every broker group must answer. @throws BrokerError */
   enterTopic(topic: string): Promise<void>;
+  /** Gives this group a topic that a client has created in others only. It is closed here. @throws BrokerError */
+  learnTopic(topic: string): Promise<void>;
   /** If the catalogue's group is lost, copies nothing more from it. @param successor has it now; empty: none yet */
   leaveLostHome(successor: string): Promise<void>;
   /** Makes this group's copy the catalogue, after the catalogue's group was lost. */

@@ -21,7 +21,7 @@ import type {
 import { consumes, type Needs, onTopic } from '../../../../protocol/security/access.ts';
 import { ask, BrokerError, type CallContext, type TopicRoute } from '../../../common/broker-api.ts';
 import { DEFAULT_QUEUE_COUNT } from '../../../common/limits/metadata.ts';
-import { checkTopicName, isReservedKind } from '../../../common/names.ts';
+import { BUNDLE_TOPIC, checkTopicName, isReservedKind } from '../../../common/names.ts';
 import { routableNodes } from '../../../common/routable-nodes.ts';
 import type { TopicView } from '../../../common/views.ts';
 import { endpointsOf } from '../addresses.ts';
@@ -219,7 +219,8 @@ async function create(
   context: CallContext,
 ): Promise<void> {
   const { gateway, logger } = environment;
-  if (!gateway.local.settings()['auto-create-topics'] || isReservedKind(topic)) return;
+  const mayCreate = topic === BUNDLE_TOPIC || gateway.local.settings()['auto-create-topics'];
+  if (!mayCreate || isReservedKind(topic)) return;
   try {
     await gateway.makeTopic(topic, DEFAULT_QUEUE_COUNT, context);
     logger.info({ event: 'topic.autoCreated', topic }, 'Created a topic for a route query');

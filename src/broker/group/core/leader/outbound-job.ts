@@ -9,6 +9,7 @@ import {
   SYS_FLAG_AT,
 } from '../../../../protocol/message/message-record.ts';
 import type { QueuePlace } from '../../../../protocol/message-contents.ts';
+import { ANY_QUEUE } from '../../../../protocol/message-draft.ts';
 import type { Addressee } from '../../../../store/state/features/holds/outbound.ts';
 import { commandRecord, type EncodedRecord } from './proposer.ts';
 
@@ -23,7 +24,9 @@ interface Job extends Records {
 
 /** The job's own commands stay first. */
 export function outboundJobOf(job: Job, topic: string, to: Addressee, nowMs: number): Records {
-  const place = { queueId: to.queueId, queueOffset: QueueOffset(0), storeTimestampMs: nowMs };
+  // A record must name a queue that exists.
+  const queueId = to.queueId === ANY_QUEUE ? 0 : to.queueId;
+  const place = { queueId, queueOffset: QueueOffset(0), storeTimestampMs: nowMs };
   const holds = job.messages.flatMap((message): readonly EncodedRecord[] => {
     const bytes =
       message instanceof Uint8Array ? new Uint8Array(message) : encodeMessageRecord(message(place));

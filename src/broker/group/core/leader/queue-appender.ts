@@ -48,6 +48,14 @@ export interface AppendJob {
    * and none is among the stored ones. `ignore`: the job does not depend on the queue.
    */
   readonly whenMoved?: 'passOn' | 'ignore';
+  /** Jobs for other queues, which follow this one in its proposal or are refused with it. `sizeBytes` includes theirs. */
+  readonly joined?: readonly JoinedJob[] | undefined;
+}
+
+export type JoinedJob = Pick<Append, 'topic' | 'queueId' | 'job'>;
+
+export function sizeBytesOfJoined(joined: readonly JoinedJob[] = []): number {
+  return joined.reduce((sum, { job }) => sum + job.sizeBytes, 0);
 }
 
 export type MessageStored = Extract<RecordResult, { readonly kind: 'messageStored' }>;
@@ -226,11 +234,16 @@ export class QueueAppender {
     const placed: Placed[] = [];
     const nowMs = this.#time.nowMs();
     for (const each of joint) {
+      const from = placed.length;
+      const joined = each.append.job.joined?.map((other) => this.#openJoined(other));
       try {
         placed.push(this.#place(each, nowMs));
+        if (joined !== undefined)
+          for (const other of joined) placed.push(this.#place(other, nowMs));
       } catch (error) {
+        for (const other of placed.splice(from).reverse()) withdraw(other);
         each.append.reject(error);
-        queueMicrotask(() => this.#leave(each));
+        for (const other of [each, ...(joined ?? [])]) queueMicrotask(() => this.#leave(other));
       }
     }
     if (placed.length === 0) return;
@@ -249,6 +262,14 @@ export class QueueAppender {
       (all) => end(({ append }, at) => append.resolve(all[at]!)), // one for each
       (error: unknown) => end(({ append }) => append.reject(error)),
     );
+  }
+
+  /** It does not wait for room: the job that it joins has. That job's outcome is also its own. */
+  #openJoined({ topic, queueId, job }: JoinedJob): OpenAppend {
+    const append = { topic, queueId, job, resolve: () => {}, reject: () => {} };
+    const lane = this.#laneOf(append);
+    open(lane, job);
+    return { append, lane };
   }
 
   /** Gives the job its offsets. @throws BrokerError, LeadershipLost */

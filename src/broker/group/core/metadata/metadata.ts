@@ -7,7 +7,7 @@ import { assert } from '../../../../base/assert.ts';
 import type { Term } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { MESSAGE_TYPES } from '../../../../protocol/message/message-types.ts';
-import { TRACE_TOPIC } from '../../../../protocol/reserved-topics.ts';
+import { isBuiltIn } from '../../../../protocol/reserved-topics.ts';
 import type {
   DerivedState,
   GroupConfig,
@@ -124,7 +124,7 @@ export class Metadata {
 
   /** Whether a send creates the topic if it is missing. */
   createsOnSend(topic: string): boolean {
-    const mayCreate = topic === TRACE_TOPIC || this.#settings.get('auto-create-topics');
+    const mayCreate = isBuiltIn(topic) || this.#settings.get('auto-create-topics');
     return mayCreate && !isReservedKind(topic);
   }
 

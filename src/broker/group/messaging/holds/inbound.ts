@@ -6,6 +6,7 @@ import {
   decodeMessageRecord,
   messageLayoutAt,
 } from '../../../../protocol/message/message-record.ts';
+import { ANY_QUEUE } from '../../../../protocol/message-draft.ts';
 import type { OutboundPassRequest } from '../../../../protocol/requests/moved-sends.ts';
 import { queueElsewhere } from '../../../../protocol/stored-elsewhere.ts';
 import { inboundProgress } from '../../../../store/state/features/holds/outbound.ts';
@@ -21,12 +22,15 @@ import { storeArriving } from '../once/old-keys.ts';
 export function inboundHandlers(
   context: GroupContext,
   keys: KeyRegister,
+  takeParts: (request: OutboundPassRequest) => Promise<void>,
 ): Handlers<'outboundPass'> {
   return {
     outboundPass: decided(async (request) => {
       check(request);
       const key = `inbound ${request.topic} ${request.queueId} of ${request.stream}`;
-      await context.locks.withLock(key, () => take(context, keys, request));
+      await context.locks.withLock(key, () =>
+        request.queueId === ANY_QUEUE ? takeParts(request) : take(context, keys, request),
+      );
       return { kind: 'outboundPassed' };
     }),
   };
@@ -44,11 +48,7 @@ async function take(
   if (layout?.placement.topicId !== topicId || queueId >= layout.queues.length) {
     throw topicNotFound(topic);
   }
-  const key = { topicNumber: state.topicNumber(topic), queueId, stream };
-  const passed = state.rows(inboundProgress).get(key)?.lastHoldId ?? -1;
-  const missing = request.messages.filter(({ holdId }) => holdId > passed);
-  const fresh = missing.slice(0, standbys.countMax ?? missing.length);
-  const lastHoldId = fresh.at(-1)?.holdId;
+  const { fresh, isPartial, lastHoldId } = missingOf(context, request);
   if (lastHoldId === undefined) return;
   const owner = fence.ownerElsewhere(topic, queueId);
   // The queue is not adopted yet. Passing the messages on would send them back.
@@ -66,8 +66,21 @@ async function take(
     );
   const records = fresh.map(({ record }) => record);
   await (owner === null ? storeArriving(context, keys, { records, topic }, store) : store(records));
-  if (fresh.length < missing.length)
-    throw new BrokerError('busy', 'A part was stored, within standby-lag-max. Pass them on again.');
+  if (isPartial) throw partlyStored();
+}
+
+/** The messages that have not arrived before, as many as the standbys allow. */
+export function missingOf({ standbys, state }: GroupContext, request: OutboundPassRequest) {
+  const { topic, queueId, stream } = request;
+  const key = { topicNumber: state.topicNumber(topic), queueId, stream };
+  const passed = state.rows(inboundProgress).get(key)?.lastHoldId ?? -1;
+  const missing = request.messages.filter(({ holdId }) => holdId > passed);
+  const fresh = missing.slice(0, standbys.countMax ?? missing.length);
+  return { fresh, isPartial: fresh.length < missing.length, lastHoldId: fresh.at(-1)?.holdId };
+}
+
+export function partlyStored(): BrokerError {
+  return new BrokerError('busy', 'A part was stored, within standby-lag-max. Pass them on again.');
 }
 
 /** A record that apply cannot read would stop every replica. */

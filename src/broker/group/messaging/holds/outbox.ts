@@ -57,9 +57,13 @@ export async function passOutbound(context: GroupContext): Promise<'done' | 'fai
   return outcome;
 }
 
-function headsOf({ holds }: DerivedState): QueueHead[] {
+/** The oldest outbound hold of each queue. */
+export function headsOf(
+  { holds }: DerivedState,
+  topics = holds.topicsDue(HOLD_KIND.outbound, ALL_DUE_MS),
+): QueueHead[] {
   const heads: QueueHead[] = [];
-  for (const topic of holds.topicsDue(HOLD_KIND.outbound, ALL_DUE_MS)) {
+  for (const topic of topics) {
     let [oldest] = holds.due(topic, HOLD_KIND.outbound, ALL_DUE_MS, 1);
     while (oldest !== undefined) {
       heads.push({ topic, oldest });
@@ -74,8 +78,8 @@ function headsOf({ holds }: DerivedState): QueueHead[] {
 async function passBatch(context: GroupContext, { topic, oldest }: QueueHead): Promise<boolean> {
   const { proposer, replica, state, time } = context;
   const term = proposer.requireTerm();
-  const topicId = state.layout(topic)?.placement.topicId;
-  if (topicId === undefined || state.holds.get(topic, oldest.holdId) === null) return false;
+  const topicId = state.layout(topic)?.placement.topicId ?? '';
+  if (state.holds.get(topic, oldest.holdId) === null) return false;
   const { brokerGroup, epoch, queueId } = addresseeOf(oldest);
   const later = state.holds.due(
     topic,
@@ -85,7 +89,9 @@ async function passBatch(context: GroupContext, { topic, oldest }: QueueHead): P
     oldest,
   );
   const all = [oldest, ...later];
-  const otherAt = all.findIndex((hold) => addresseeOf(hold).epoch !== epoch);
+  const otherAt = all.findIndex(
+    (hold) => addresseeOf(hold).epoch !== epoch || hold.outcome !== oldest.outcome,
+  );
   const batch = firstEntryOf(all.slice(0, otherAt < 0 ? HOLDS.batchCountMax : otherAt));
   const messages = await Promise.all(
     batch.map(async ({ holdId, physicalOffset, sizeBytes }) => {

@@ -1,5 +1,6 @@
 /** What two sends of one key must have in common: the expanded body, tag, keys, message group, flag and user properties. */
 import { hash } from 'node:crypto';
+import { BUNDLE_PROPERTY, digestOfBundle } from '../../../../protocol/bundles/bundle-records.ts';
 import { verbatim, type Worded, worded } from '../../../../protocol/failures/reasons.ts';
 import { isListedIn } from '../../../../protocol/ignored-properties.ts';
 import {
@@ -14,7 +15,7 @@ import { ONCE_PROPERTY } from '../../../../protocol/message/once-key.ts';
 import { isTraceProperty } from '../../../../protocol/message/trace-properties.ts';
 import type { ContentsHead, KeyHolder } from '../../../../protocol/requests/once-keys.ts';
 import type { OutgoingMessage } from '../../../common/broker-api.ts';
-import { quoted } from '../../../common/names.ts';
+import { isBundleTopic, quoted } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { ONCE } from './limits.ts';
 
@@ -125,6 +126,7 @@ function countedOf({ settings }: ContentsOptions, head: ContentsHead, topic: str
       isTraceProperty(name) ||
       DELIVERY_HEADER.test(name) ||
       TIMING.has(name) ||
+      name === BUNDLE_PROPERTY ||
       isListedIn(listed, name)
     );
   return { keys, tag, userFlag, properties: properties.filter(({ name }) => counts(name)) };
@@ -141,10 +143,10 @@ function partsOf({ keys, properties, tag, userFlag }: ContentsHead): ReadonlyMap
 async function digestOf(
   { bodies }: ContentsOptions,
   { keys, properties, tag, userFlag }: ContentsHead,
-  { body, bodyEncoding }: OutgoingMessage,
+  { body, bodyEncoding, topic }: OutgoingMessage,
 ): Promise<string> {
   const head = [tag, keys, userFlag, properties.map(({ name, value }) => [name, value])];
   const sysFlag = bodyEncoding === 'gzip' ? SYS_FLAG.bodyCompressed : 0;
-  const plain = await bodies.plain({ body, sysFlag });
+  const plain = isBundleTopic(topic) ? digestOfBundle(body) : await bodies.plain({ body, sysFlag });
   return hash('sha256', Buffer.concat([Buffer.from(JSON.stringify(head)), plain]), 'base64url');
 }

@@ -31,6 +31,7 @@ export function appendReleased(
     term: job.term,
     messages: [],
     ...outbound,
+    joined: job.joined,
     whenMoved: 'ignore',
   });
 }

@@ -87,7 +87,7 @@ export function placesOfDelayed(
   return places;
 }
 
-function requireRoom(count: number, { waitingCountMax }: DelayLimits): void {
+export function requireRoom(count: number, { waitingCountMax }: DelayLimits): void {
   if (waitingCountMax === null || count < waitingCountMax) return;
   throw new BrokerError(
     'busy',

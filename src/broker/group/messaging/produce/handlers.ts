@@ -128,7 +128,10 @@ function outcomeOf(state: DerivedState, { attempts, refusal }: PendingSend): Sen
   return { receipts: attempts.map((each) => receiptOf(state, each)), message: '' };
 }
 
-function receiptOf(state: DerivedState, { messageId, place: own, first }: Attempt): SendReceipt {
+export function receiptOf(
+  state: DerivedState,
+  { messageId, place: own, first }: Attempt,
+): SendReceipt {
   const place = own ?? first;
   assert(place !== null, 'each message of an accepted send has a place');
   const physicalOffset =

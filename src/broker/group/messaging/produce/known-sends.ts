@@ -62,7 +62,7 @@ export async function receiptFate(
 }
 
 /** The receipt of an earlier topic with the same name promises nothing. A spread topic may have no id. */
-function hasTopic(
+export function hasTopic(
   state: DerivedState,
   { topic, topicId }: Readonly<Record<'topic' | 'topicId', string>>,
 ): boolean {

@@ -22,6 +22,7 @@ import {
   withoutEntryMark,
 } from '../../../common/message-identity.ts';
 import type { PlainProperties } from '../../../common/plain-properties.ts';
+import type { JoinedJob } from '../../core/leader/queue-appender.ts';
 import { topicNotFound } from '../../core/metadata/metadata.ts';
 
 /** `queueOffset` is the offset that clients see. */
@@ -197,6 +198,8 @@ export interface PendingSend {
    */
   elsewhere: BrokerError | null;
   refusal: BrokerError | null;
+  /** The parts of a bundle. If its message is new, `take` follows in the turn in which there are no waits, and may throw BrokerError. */
+  bundle?: { waits(): readonly Promise<unknown>[]; take(): readonly JoinedJob[] };
 }
 
 /** All messages of a valid send have the same message group. */

@@ -10,7 +10,13 @@ import type { ShownQueue } from '../../../../store/state/features/forks/shown-qu
 import { BrokerError } from '../../../common/broker-api.ts';
 import type { BrokerCounters } from '../../../common/counters.ts';
 import { APPENDS } from '../../../common/limits/produce.ts';
-import type { Append, Appended, QueueAppender } from '../../core/leader/queue-appender.ts';
+import {
+  type Append,
+  type Appended,
+  type JoinedJob,
+  type QueueAppender,
+  sizeBytesOfJoined,
+} from '../../core/leader/queue-appender.ts';
 import type { StandbyLag } from '../../core/standby/standby-lag.ts';
 import type { Claims } from './claims.ts';
 import { type DelayedSends, placesOfDelayed } from './delayed-sends.ts';
@@ -37,6 +43,7 @@ interface Party {
   readonly attempts: Attempt[];
   /** One for each attempt that is not held. */
   readonly records: DraftRecord[];
+  joined: readonly JoinedJob[] | undefined;
   sizeBytes: number;
   takenIdCount: number;
   duplicateCount: number;
@@ -74,8 +81,12 @@ export class ProposedSends {
     const records = queued.map((attempt) => attempt.recordIn(state));
     let sizeBytes = 0;
     for (const { layout } of records) sizeBytes += placedSizeOf(layout, storeAddress);
+    const joined = send.bundle?.take();
     standbys.admit(fresh.length);
     const party = this.#partyFor(send.topic, queueId, delayed, sizeBytes);
+    // A bundle is decided alone, so it has a party of its own.
+    if (joined !== undefined)
+      [party.joined, sizeBytes] = [joined, sizeBytes + sizeBytesOfJoined(joined)];
     party.sends.push(send);
     party.sizeBytes += sizeBytes;
     party.duplicateCount += send.attempts.length - fresh.length;
@@ -117,6 +128,7 @@ export class ProposedSends {
       sends: [],
       attempts: [],
       records: [],
+      joined: undefined,
       sizeBytes: 0,
       takenIdCount: 0,
       duplicateCount: 0,
@@ -134,7 +146,7 @@ export class ProposedSends {
     return {
       topic,
       queueId,
-      job: { term: this.#term, messages: [], drafts, commands, sizeBytes },
+      job: { term: this.#term, messages: [], drafts, commands, sizeBytes, joined: party.joined },
       resolve: (appended) => {
         this.#tellPlaces(party, appended);
         this.#end(party);

@@ -19,6 +19,7 @@ import type { TopicConfig } from '../../../../store/state/derived-state.ts';
 import { BrokerError, type Send } from '../../../common/broker-api.ts';
 import type { BrokerCounters } from '../../../common/counters.ts';
 import { JOINT_CALLS } from '../../../common/limits/produce.ts';
+import { isBundleTopic } from '../../../common/names.ts';
 import { checkBodySize, checkSend } from '../../../common/send-validation.ts';
 import type { DiskSpaceGate } from '../../core/leader/disk-space-gate.ts';
 import type { ServeContext } from '../../core/leader/handlers.ts';
@@ -151,6 +152,7 @@ export class SendMessage {
     const { request } = send;
     try {
       this.#checkBodySizes(send);
+      if (send.bundle === undefined && isBundleTopic(send.topic)) throw brokerError('bundleForm');
       // Drafts were validated when they were read.
       if (request === null) return true;
       if (request.messages[0]?.liteTopic === undefined) {
@@ -281,7 +283,7 @@ export class SendMessage {
   }
 
   /** If there is nothing to wait for, each attempt knows whether it was stored before. */
-  #waitsOf(send: PendingSend, keySearches?: Promise<void>[]): readonly Promise<unknown>[] {
+  #waitsOf(send: PendingSend, keySearches?: Promise<unknown>[]): readonly Promise<unknown>[] {
     const { metadata, state } = this.#options;
     const { topic } = send;
     const reserved = metadata.reservationEnd(topic);
@@ -292,7 +294,8 @@ export class SendMessage {
       send.mayCreateTopic = false;
       return [metadata.topicForSend(topic)];
     }
-    const waits = keySearches ?? [];
+    const waits: Promise<unknown>[] = keySearches ?? [];
+    if (send.bundle !== undefined) waits.push(...send.bundle.waits());
     const priority = send.request?.messages[0]?.priority ?? 0;
     // The first message with a message group, or with this priority, needs a command before it.
     if (messageGroupOf(send) !== undefined) {
@@ -306,7 +309,7 @@ export class SendMessage {
   }
 
   /** A classic application can send one message object in two transactions, so its id proves nothing. */
-  #idSearchesOf({ topic, attempts: all }: PendingSend): readonly Promise<void>[] {
+  #idSearchesOf({ topic, attempts: all }: PendingSend): readonly Promise<unknown>[] {
     const attempts = all.filter(
       ({ isClassic, type }) => !isClassic || type !== MESSAGE_TYPES.transaction,
     );
@@ -314,7 +317,10 @@ export class SendMessage {
     return this.#searchesOf(attempts);
   }
 
-  #searchesOf(attempts: readonly Attempt[], waits: Promise<void>[] = []): readonly Promise<void>[] {
+  #searchesOf(
+    attempts: readonly Attempt[],
+    waits: Promise<unknown>[] = [],
+  ): readonly Promise<unknown>[] {
     const { claims, recent } = this.#parts;
     for (const attempt of worthLookingFor(attempts)) {
       const wait = claims.get(attempt) ?? recent.find(attempt);

@@ -139,13 +139,16 @@ export class RateLimiter {
 
 /**
  * Charges each send to all of its meters, or refuses it.
+ * @param isWhole the sends stand or fall together, so a bucket that only they have emptied refuses none
  * @returns a function that refunds duplicates and failed sends; call it when all have ended
  */
 export function chargeSends(
   options: RateLimiterOptions,
   sends: readonly ChargedSend[],
+  isWhole = false,
 ): () => void {
   if (!options.meters.isOn) return noRefund;
+  const passed = new Set<Meter>();
   let last: ChargedSend | null = null;
   let meters = NO_METERS;
   const charged = sends.map((send) => {
@@ -153,13 +156,14 @@ export function chargeSends(
     if (send.topic !== last?.topic || send.quotaUser !== last.quotaUser)
       meters = refilled(options, { user: send.quotaUser, topic: send.topic }, SENDING);
     last = send;
-    const slowest = slowestOf(meters);
+    const slowest = slowestOf(isWhole ? meters.filter((meter) => !passed.has(meter)) : meters);
     if (slowest !== null && !mayBeRepeat(options.state, send, slowest)) {
       slowest.throttledCount++;
       send.refusal = quotaExceeded(slowest);
       return NO_METERS;
     }
     for (const meter of meters) {
+      if (isWhole) passed.add(meter);
       for (const { bodySizeBytes } of send.attempts)
         meter.bucket.take(costOf(meter, bodySizeBytes));
     }

@@ -30,9 +30,12 @@ import { HOLD_KIND, type Hold } from '../../../../store/state/tables/holds/hold-
 import { keyOfHoldId } from '../../../../store/state/tables/messages/index-terms.ts';
 import type { BrokerError, Decision, TransactionEndRequest } from '../../../common/broker-api.ts';
 import { HOLDS } from '../../../common/limits/produce.ts';
+import { isBundleTopic } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
+import type { ServeContext } from '../../core/leader/handlers.ts';
 import { holdKey } from '../../core/leader/message-locks.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
+import { type JoinedJob, sizeBytesOfJoined } from '../../core/leader/queue-appender.ts';
 import {
   decodeHoldHandle,
   type HoldName,
@@ -57,11 +60,24 @@ const OUTCOME_PHRASES = { commit: 'committed', rollback: 'rolledBack' } as const
 
 const NO_TRANSACTIONS: readonly number[] = [HOLD_KIND.delivery, HOLD_KIND.outbound];
 
+/** What a commit does besides if its message is a bundle (bundles/bundles.ts). */
+export interface BundleCommits {
+  /** @param store proposes the committed message with the jobs, in this turn */
+  commit(
+    half: StoredMessage,
+    call: ServeContext,
+    store: (queued: StoredMessage, joined: readonly JoinedJob[]) => Promise<unknown>,
+  ): Promise<void>;
+  commitAgain(call: ServeContext): Promise<void>;
+}
+
 export class EndTransaction {
   readonly #context: GroupContext;
+  readonly #bundles: BundleCommits;
   #nextQueue = 0;
 
-  constructor(context: GroupContext) {
+  constructor(context: GroupContext, bundles: BundleCommits) {
+    this.#bundles = bundles;
     this.#context = context;
   }
 
@@ -69,7 +85,10 @@ export class EndTransaction {
    * @returns whether the same decision was made before
    * @throws BrokerError invalidTransaction
    */
-  async end(request: TransactionEndRequest): Promise<{ readonly repeated: boolean }> {
+  async end(
+    request: TransactionEndRequest,
+    call: ServeContext,
+  ): Promise<{ readonly repeated: boolean }> {
     const { topic, transactionId, decision } = request;
     const name = decodeHoldHandle(this.#context.state, topic, transactionId);
     if (name === null) throw unknown(request);
@@ -87,9 +106,12 @@ export class EndTransaction {
       const outcome =
         held === null || NO_TRANSACTIONS.includes(held.holdKind)
           ? await this.#outcomeForRepeat(name, held !== null, request)
-          : await this.#decide(config, name, held, request);
+          : await this.#decide(config, name, held, request, call);
       if (outcome === null) return { repeated: false };
-      if (outcome === OUTCOMES[decision]) return { repeated: true };
+      if (outcome === OUTCOMES[decision]) {
+        if (decision === 'commit' && isBundleTopic(topic)) await this.#bundles.commitAgain(call);
+        return { repeated: true };
+      }
       const first = decision === 'commit' ? 'rollback' : 'commit';
       const before =
         outcome === OUTCOMES[first] ? worded(OUTCOME_PHRASES[first]) : verbatim(outcome);
@@ -131,6 +153,7 @@ export class EndTransaction {
     name: HoldName,
     { holdId, holdKind, outcome, physicalOffset, rounds, sizeBytes }: Hold,
     request: TransactionEndRequest,
+    call: ServeContext,
   ): Promise<string | null> {
     const { counters, gate, proposer, replica, storeHost } = this.#context;
     const { decision, transactionId } = request;
@@ -151,18 +174,26 @@ export class EndTransaction {
     if (!isNamedBy(name, message)) throw unknown(request);
     const layout = this.#context.state.layout(config.topic);
     const queueId = queueOfHeld(config, message) ?? nearQueueOf(config, layout, this.#nextQueue++);
-    const record = encodeMessageRecord(committed({ ...message, storeHost }, transactionId, rounds));
     const release = { topic: config.topic, queueId, holds: end.holds };
-    const { others } = await appendReleased(this.#context, release, {
-      term,
-      sizeBytes,
-      commands: [commandRecord(end)],
-      messages: [withHoldId(record, holdId)],
-    });
-    const [result] = others;
-    assert(result?.kind === 'holdsEnded', 'the end of a hold has its own result');
-    assert(result.before[0] === null, 'nobody else decides about a locked transaction');
-    counters.committed++;
+    const store = async (queued: StoredMessage, joined?: readonly JoinedJob[]): Promise<void> => {
+      const record = encodeMessageRecord(
+        committed({ ...queued, storeHost }, transactionId, rounds),
+      );
+      const { others } = await appendReleased(this.#context, release, {
+        term,
+        joined,
+        sizeBytes: record.length + sizeBytesOfJoined(joined),
+        commands: [commandRecord(end)],
+        messages: [withHoldId(record, holdId)],
+      });
+      const [result] = others;
+      assert(result?.kind === 'holdsEnded', 'the end of a hold has its own result');
+      assert(result.before[0] === null, 'nobody else decides about a locked transaction');
+      counters.committed++;
+    };
+    await (isBundleTopic(config.topic)
+      ? this.#bundles.commit(message, call, store)
+      : store(message));
     return null;
   }
 

@@ -9,6 +9,7 @@ import type {
 } from '../../../../protocol/requests/catalogue.ts';
 import {
   catalogueItems,
+  itemKey,
   STANDING,
   splitKey,
 } from '../../../../store/state/features/catalogue/tables.ts';
@@ -117,6 +118,25 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
   async enterTopic(topic: string): Promise<void> {
     await this.requireHere();
     await this.admissions.enterTopic(topic);
+  }
+
+  async learnTopic(topic: string): Promise<void> {
+    const { brokerGroups, groupId: from } = this.#context;
+    const { home } = this;
+    if (home === null || brokerGroups().groups.length < 2) return;
+    const take = {
+      kind: 'catalogueTake',
+      key: itemKey('topic', topic),
+      from,
+      mayReplace: false,
+    } as const;
+    try {
+      if (this.isHere) return await this.enterTopic(topic);
+      await brokerGroups().ask(home, take, CATALOGUE.catchUpMs);
+      await this.copy.catchUp();
+    } catch (error) {
+      if (!(error instanceof BrokerError && error.code === 'topicNotFound')) throw error;
+    }
   }
 
   /** This group keeps its form of the item through the catalogue's next change. */

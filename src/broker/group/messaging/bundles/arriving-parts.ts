@@ -1,0 +1,41 @@
+/** Stores, each once, the parts that another broker group passes on for a topic that it knew as spread. They have no queue yet. */
+import { decodeMessageRecord } from '../../../../protocol/message/message-record.ts';
+import { contentsOf } from '../../../../protocol/message-contents.ts';
+import type { OutboundPassRequest } from '../../../../protocol/requests/moved-sends.ts';
+import type { GroupContext } from '../../core/context.ts';
+import { commandRecord } from '../../core/leader/proposer.ts';
+import { sizeBytesOfJoined } from '../../core/leader/queue-appender.ts';
+import { topicNotFound } from '../../core/metadata/metadata.ts';
+import { missingOf, partlyStored } from '../holds/inbound.ts';
+import { hasTopic } from '../produce/known-sends.ts';
+import type { PartPlaces } from './part-places.ts';
+
+/** @throws BrokerError */
+export async function takeParts(
+  context: GroupContext,
+  places: PartPlaces,
+  request: OutboundPassRequest,
+): Promise<void> {
+  const { appender, gate, proposer, standbys, state } = context;
+  const { topic, queueId, stream } = request;
+  const term = proposer.requireTerm();
+  const { fresh, isPartial, lastHoldId } = missingOf(context, request);
+  const parts = fresh.map(({ record }) => ({
+    message: contentsOf(decodeMessageRecord(record)),
+    record: new Uint8Array(record),
+  }));
+  const waitsOf = () => {
+    if (!hasTopic(state, request)) throw topicNotFound(topic);
+    return parts.flatMap(({ message }) => places.waitOf(message) ?? []);
+  };
+  for (let waits = waitsOf(); waits.length > 0; waits = waitsOf()) await Promise.all(waits);
+  if (lastHoldId === undefined) return;
+  gate.requireRoom();
+  const joined = places.jobsOf(term, parts);
+  const commands = [commandRecord({ kind: 'inboundAdvance', topic, queueId, stream, lastHoldId })];
+  const job = { term, messages: [], commands, joined, sizeBytes: sizeBytesOfJoined(joined) };
+  await standbys.within(fresh.length, () =>
+    appender.append(topic, 0, { ...job, whenMoved: 'ignore' }),
+  );
+  if (isPartial) throw partlyStored();
+}

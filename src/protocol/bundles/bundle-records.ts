@@ -1,0 +1,74 @@
+/** What the log has of a bundle (ADR-42): a summary in the bundle's topic, and each part as a message that names the bundle. */
+import { hash } from 'node:crypto';
+import type { MessageContents } from '../requests/contents.ts';
+import { namespaceOfBundleTopic } from '../reserved-topics.ts';
+import { type Part, parseBundle } from './bundle-body.ts';
+
+/** Its value is `TOPIC ID NUMBER/COUNT`. */
+export const BUNDLE_PROPERTY = 'BUNDLE_REF';
+
+const REFERENCE = /^(\S+) (.+) (\d{1,4})\/(\d{1,4})$/;
+const SUMMARY_START = '{"sha256":"';
+const DIGEST_LENGTH = 64;
+
+export interface BundleReference {
+  readonly topic: string;
+  readonly messageId: string;
+  /** From 1. */
+  readonly number: number;
+  readonly count: number;
+}
+
+/** Classic tools read an id as hexadecimal bytes. @param number from 1 */
+export function partIdOf(bundleId: string, number: number): string {
+  return bundleId + number.toString(16).toUpperCase().padStart(4, '0');
+}
+
+/** @returns null unless the message is a part. One that only has the copied properties of a part has another id */
+export function bundleOf(messageId: string, reference: string | undefined): BundleReference | null {
+  const [, topic, id, number, count] = REFERENCE.exec(reference ?? '') ?? [];
+  if (topic === undefined || id === undefined || partIdOf(id, Number(number)) !== messageId)
+    return null;
+  return { topic, messageId: id, number: Number(number), count: Number(count) };
+}
+
+/** The parts are in the namespace of the bundle's topic. @param bundle with an expanded body @throws BrokerError */
+export function partsOf({ body, topic }: Pick<MessageContents, 'body' | 'topic'>): readonly Part[] {
+  const [parts, prefix] = [parseBundle(body), namespaceOfBundleTopic(topic)];
+  return prefix === '' ? parts : parts.map((part) => ({ ...part, topic: prefix + part.topic }));
+}
+
+/** @throws BrokerError */
+export function partMessagesOf(bundle: MessageContents): readonly MessageContents[] {
+  const { bornHost, bornTimestampMs, isTraced, messageId, traceContext } = bundle;
+  return partsOf(bundle).map((part, at, { length }) => ({
+    topic: part.topic,
+    messageId: partIdOf(messageId, at + 1),
+    body: part.body,
+    bodyEncoding: 'identity',
+    tag: part.tag,
+    keys: part.keys,
+    userProperties: Object.assign(part.userProperties, {
+      [BUNDLE_PROPERTY]: `${bundle.topic} ${messageId} ${at + 1}/${length}`,
+    }),
+    bornTimestampMs,
+    bornHost,
+    traceContext,
+    messageGroup: part.messageGroup,
+    deliverAtMs: part.deliverAtMs,
+    isTraced,
+  }));
+}
+
+/** The body of a stored bundle: a digest of the body that was sent, and the topic of each part. */
+export function summaryOf(body: Uint8Array, parts: readonly Pick<Part, 'topic'>[]): Uint8Array {
+  const topics = parts.map(({ topic }) => topic);
+  return Buffer.from(JSON.stringify({ sha256: hash('sha256', body), topics }));
+}
+
+/** Equal for the body of an undecided bundle and its summary. No valid part begins like a summary. */
+export function digestOfBundle(body: Uint8Array): Uint8Array {
+  const isSummary = Buffer.from(SUMMARY_START).equals(body.subarray(0, SUMMARY_START.length));
+  if (!isSummary) return Buffer.from(hash('sha256', body));
+  return body.subarray(SUMMARY_START.length, SUMMARY_START.length + DIGEST_LENGTH);
+}

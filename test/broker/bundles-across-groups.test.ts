@@ -1,0 +1,126 @@
+/** Bundles among several broker groups. */
+import { equal, rejects } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
+import { bundle, LEDGER, type Line, PAYMENT, partsAt } from './bundle-scene.ts';
+import { aCluster, moveTo } from './move-scene.ts';
+import { keyed } from './once-scene.ts';
+
+/** The bundle topic and `audit` are in broker-a, `debits` is fixed in broker-b, and `credits` is spread with its order in broker-c. */
+async function open(t: TestContext) {
+  const scene = await aCluster(t, { autoCreateTopics: false });
+  const { a, ask, c, carryOut, create } = scene;
+  for (const topic of [LEDGER, 'audit', 'credits']) await create(2, false, topic);
+  await create(2, true, 'debits');
+  await carryOut(moveTo('broker-b', { topic: 'debits' }));
+  await c.send({ topic: 'credits', messageGroup: 'bob', body: Buffer.from('0') });
+  return {
+    ...scene,
+    sendAll: async (lines: readonly Line[], more?: Partial<OutgoingMessage>) =>
+      (await ask(bundle(lines, { topic: LEDGER, ...more }), a)).receipts[0]!,
+    parts: () => partsAt(...scene.groups.all),
+    setPeriod: async (topic: string, to: string) => {
+      await carryOut(moveTo(to, { topic, makesFixed: true }));
+      await ask({
+        kind: 'topicChange',
+        topic,
+        mayCreate: false,
+        messageTypes: [],
+        onceMs: 600_000,
+      });
+    },
+  };
+}
+
+test('the OK comes when each part is in its queue, also for a commit', async (t) => {
+  const { ask, parts, sendAll } = await open(t);
+  await sendAll(PAYMENT);
+  equal(parts(), 'a | d | 0 c');
+  const { recallHandle: transactionId = '' } = await sendAll(PAYMENT, { isTransactional: true });
+  equal(parts(), 'a | d | 0 c');
+  await ask({ kind: 'transactionEnd', topic: LEDGER, transactionId, decision: 'commit' });
+  equal(parts(), 'a a | d d | 0 c c');
+});
+
+test('while a broker group is silent there is no OK, even for a retry, and its part arrives once', async (t) => {
+  const { b, parts, sendAll } = await open(t);
+  await sendAll(PAYMENT);
+  b.isSilent = true;
+  const send = () => sendAll(PAYMENT, { messageId: 'B1' });
+  for (let count = 0; count < 2; count++)
+    await rejects(send(), { code: 'timeout', message: /broker-b has not confirmed/ });
+  await sendAll(PAYMENT.slice(1));
+  b.isSilent = false;
+  await send();
+  equal(parts(), 'a a a | d d | 0 c c c');
+});
+
+test('a part is stored once if the answers to its passing are lost', async (t) => {
+  const { groups, parts, sendAll } = await open(t);
+  groups.intercept = async ({ request }, pass) => {
+    if (request.kind === 'outboundPass') await pass();
+    return pass();
+  };
+  await sendAll(PAYMENT);
+  equal(parts(), 'a | d | 0 c');
+});
+
+test('the OK waits for a part that its addressee has to pass on', async (t) => {
+  const { b, c, groups, parts, sendAll } = await open(t);
+  const { topicId = '', spans = [] } = b.replica.state.layout('debits')?.placement ?? {};
+  const queues = [0, 1].map((queueId) => ({
+    queueId,
+    epoch: spans.findLast((each) => each.queueId === queueId)!.epoch,
+  }));
+  const seal = { kind: 'queueSeal', topic: 'debits', topicId, queues, to: 'broker-c' } as const;
+  const { handOvers } = await b.serve(seal, 'queuesSealed');
+  await c.serve(
+    { kind: 'queueAdopt', topic: 'debits', topicId, handOvers, from: 'broker-b' },
+    'queuesAdopted',
+  );
+  let isSlow = true;
+  groups.intercept = async ({ from, request }, pass) => {
+    while (isSlow && request.kind === 'outboundPass' && from === 'broker-b')
+      await new Promise<void>((resolve) => groups.clock.setTimer(100, resolve));
+    return pass();
+  };
+  groups.clock.setTimer(2_000, () => {
+    isSlow = false;
+  });
+  await sendAll(PAYMENT.slice(0, 1));
+  equal(parts(), ' |  | 0 d');
+});
+
+test('a topic that only another broker group has takes plain and delayed parts', async (t) => {
+  const { c, clock, parts, run, sendAll } = await open(t);
+  await c.serve({ kind: 'topicPut', topic: 'own', queueCount: 1, isAutomatic: true }, 'topicPut');
+  const deliverAt = new Date(clock.wallMs() + 20_000).toISOString();
+  await sendAll([
+    { topic: 'own', body: 'l', deliverAt },
+    { topic: 'own', body: 'p' },
+  ]);
+  equal(parts(), ' |  | 0 p');
+  await run(20_000);
+  equal(parts(), ' |  | 0 p l');
+  await rejects(sendAll([{ topic: 'nowhere', body: 'x' }]), { code: 'topicNotFound' });
+});
+
+test('a bundle goes to the broker group that has the keys, and is refused if two have some', async (t) => {
+  const { parts, sendAll, setPeriod } = await open(t);
+  await setPeriod('debits', 'broker-b');
+  const lines = PAYMENT.map((line) => ({ ...line, onceKey: 'p' }));
+  await sendAll(lines);
+  await rejects(sendAll([{ ...lines[0]!, body: 'x' }, lines[2]!]), /BUNDLE_PART 1 .*ONCE_CONFLICT/);
+  await setPeriod('credits', 'broker-c');
+  await rejects(sendAll(lines), { code: 'forbidden', message: /must be in one broker group/ });
+  equal(parts(), ' | da | 0 c');
+});
+
+test('a key on the bundle stores it once across a move of its topic', async (t) => {
+  const { carryOut, parts, sendAll, setPeriod } = await open(t);
+  await setPeriod(LEDGER, 'broker-c');
+  const first = await sendAll(PAYMENT, keyed('k'));
+  await carryOut(moveTo('broker-b', { topic: LEDGER }));
+  equal((await sendAll(PAYMENT, keyed('k'))).messageId, first.messageId);
+  equal(parts(), ' | d | 0 ca');
+});
