@@ -54,6 +54,11 @@ export function u64At(bytes: Uint8Array, at: number): number {
   return high * TWO_TO_32 + u32At(bytes, at + 4);
 }
 
+/** Bytes with a buffer of their own. They are not a `Buffer`, whose `slice` does not copy. */
+export function unclearedBytes(sizeBytes: number): Uint8Array {
+  return new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer);
+}
+
 export function totalSizeBytes(parts: readonly Uint8Array[]): number {
   let sizeBytes = 0;
   for (const part of parts) sizeBytes += part.length;

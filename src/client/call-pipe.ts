@@ -3,8 +3,13 @@
  * So a quiet stream has no delay and a busy one has few frames.
  */
 import { nextTick } from 'node:process';
+import { Loan } from '../base/loan.ts';
 import { MIB } from '../base/sizes.ts';
-import { encodeCallFrame, type NumberedBytes } from '../protocol/call-frames.ts';
+import {
+  appendToCallFrame,
+  CALL_HEADER_SIZE_BYTES,
+  type NumberedBytes,
+} from '../protocol/call-frames.ts';
 
 /** A single larger call gets a frame of its own. */
 const FRAME_SIZE_BYTES_MAX = MIB;
@@ -13,11 +18,12 @@ const WAITING_SIZE_BYTES_MAX = 64 * MIB;
 
 export class CallPipe {
   readonly #write: (frame: Buffer, onWritten: () => void) => void;
-  #waiting: NumberedBytes[] = [];
+  /** The pipe owns a frame until the socket has taken it. */
+  readonly #waiting: Loan[] = [];
   #waitingSizeBytes = 0;
   #isWriting = false;
 
-  /** @param write calls back when the socket has taken the frame; never after the stream has ended */
+  /** @param write calls back when nothing reads the frame any more; never after the stream has ended */
   constructor(write: (frame: Buffer, onWritten: () => void) => void) {
     this.#write = write;
   }
@@ -27,28 +33,29 @@ export class CallPipe {
     return this.#waitingSizeBytes >= WAITING_SIZE_BYTES_MAX;
   }
 
+  /** Copies the bytes at once. */
   push(part: NumberedBytes): void {
-    this.#waiting.push(part);
-    this.#waitingSizeBytes += part.bytes.length;
+    const sizeBytes = part.bytes.length;
+    let frame = this.#waiting.at(-1);
+    if (frame === undefined || frame.length + sizeBytes > FRAME_SIZE_BYTES_MAX) {
+      frame = new Loan(CALL_HEADER_SIZE_BYTES + sizeBytes);
+      this.#waiting.push(frame);
+    }
+    appendToCallFrame(frame, part);
+    this.#waitingSizeBytes += CALL_HEADER_SIZE_BYTES + sizeBytes;
     if (this.#isWriting) return;
     this.#isWriting = true;
-    nextTick(() => this.#writeNext());
+    nextTick(this.#writeNext);
   }
 
-  #writeNext(): void {
-    let sizeBytes = 0;
-    const isOver = ({ bytes }: NumberedBytes, at: number): boolean => {
-      sizeBytes += bytes.length;
-      return at > 0 && sizeBytes > FRAME_SIZE_BYTES_MAX;
-    };
-    const end = this.#waiting.findIndex(isOver);
-    const parts = end === -1 ? this.#waiting : this.#waiting.slice(0, end);
-    this.#waiting = end === -1 ? [] : this.#waiting.slice(end);
-    for (const { bytes } of parts) this.#waitingSizeBytes -= bytes.length;
-    this.#isWriting = true;
-    this.#write(encodeCallFrame(parts), () => {
-      this.#isWriting = false;
-      if (this.#waiting.length > 0) this.#writeNext();
+  readonly #writeNext = (): void => {
+    const frame = this.#waiting.shift();
+    this.#isWriting = frame !== undefined;
+    if (frame === undefined) return;
+    this.#waitingSizeBytes -= frame.length;
+    this.#write(frame.bytes.subarray(0, frame.length), () => {
+      frame.end();
+      this.#writeNext();
     });
-  }
+  };
 }

@@ -15,6 +15,7 @@ import { shortReason } from './short-reason.ts';
 export interface CallStreamCodec<Call, Reply> {
   /** A bidirectional method whose messages are frames of calls. */
   readonly method: MethodDefinition;
+  /** The bytes are copied at once. */
   encode(call: Call): Uint8Array;
   /** @throws CodecError */
   decode(bytes: Uint8Array): Reply;

@@ -1,7 +1,8 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { decodeCallFrame, encodeCallFrame } from './call-frames.ts';
+import { Loan } from '../base/loan.ts';
+import { appendToCallFrame, decodeCallFrame, type NumberedBytes } from './call-frames.ts';
 import { CodecError } from './schema.ts';
 
 const parts = fc.array(
@@ -10,6 +11,12 @@ const parts = fc.array(
     { noNullPrototype: true },
   ),
 );
+
+function encodeCallFrame(all: readonly NumberedBytes[]): Uint8Array {
+  const frame = new Loan(0);
+  for (const part of all) appendToCallFrame(frame, part);
+  return frame.used;
+}
 
 test('what was put into a frame comes out of it', () => {
   fc.assert(

@@ -1,9 +1,8 @@
 /** Makes entries of the queued proposals. pack-scheduler.ts decides when. */
 import { assert } from '../base/assert.ts';
-import { viewOf, writeU64 } from '../base/bytes.ts';
+import { unclearedBytes, viewOf, writeU64 } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
 import { KIB } from '../base/sizes.ts';
-import { unclearedBytes } from '../base/slab.ts';
 import { advance, type PhysicalOffset } from '../base/units.ts';
 import { PHYSICAL_OFFSET_AT } from '../protocol/message/message-record.ts';
 import type { Proposal, ProposeResult } from '../raft/effects.ts';

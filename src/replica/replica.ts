@@ -202,7 +202,7 @@ export interface Replica {
   /**
    * Resolves when the outcome is known; never rejects. In one leadership, proposals are placed in the order of the
    * calls. Bounded: refuses with `busy` before anything is appended. A leader that awaits its migration can
-   * propose too, to raise the level.
+   * propose too, to raise the level. The records are not read after the outcome, so the caller may then reuse their memory.
    *
    * @param onQueued runs before `propose` returns, unless the proposal is refused. From then on it precedes all later
    *   proposals in the log; if it is lost with the leadership, so are they.

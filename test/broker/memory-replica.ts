@@ -238,11 +238,12 @@ export class MemoryReplica implements Replica {
   }
 
   propose(
-    { records, messageRecordAt }: RecordsProposal,
+    { records: lent, messageRecordAt }: RecordsProposal,
     onQueued?: () => void,
   ): Promise<ProposeOutcome> {
     if (this.#leadership === null) return Promise.resolve({ kind: 'rejected', why: 'notLeader' });
     if (this.refusal !== null) return Promise.resolve({ kind: 'rejected', why: this.refusal });
+    const records = new Uint8Array(lent);
     if (levelOfRecords(records).level > this.state.featureLevel) {
       return Promise.resolve({ kind: 'rejected', why: 'levelTooLow' });
     }

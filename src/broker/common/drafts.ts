@@ -1,7 +1,6 @@
 /** Converts between sends and drafts (protocol/message-draft.ts). */
-import { viewOf } from '../../base/bytes.ts';
+import { unclearedBytes, viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import { unclearedBytes } from '../../base/slab.ts';
 import { QueueOffset } from '../../base/units.ts';
 import {
   joinKeys,

@@ -71,7 +71,7 @@ class NodeCalls {
     this.#single = createBrokerCallClient(address);
     const codec: CallStreamCodec<BrokerCall, BrokerReply> = {
       method: BROKER_CALLS.definition().calls,
-      encode: (call) => BROKER_CALLS.encodeCall(call),
+      encode: (call) => BROKER_CALLS.writeCall(call).borrow(),
       decode: (bytes) => BROKER_CALLS.decodeReply(bytes),
     };
     this.#writes = new CallStream(address, codec);

@@ -118,6 +118,11 @@ export class CallCodec<
   }
 
   encodeCall(call: CallOf<Envelope, R>): Buffer {
+    return this.writeCall(call).take();
+  }
+
+  /** @returns the writer, which holds the bytes until anything else is encoded. So does `writeReply` */
+  writeCall(call: CallOf<Envelope, R>): ByteWriter {
     return this.#encode(this.#call, call);
   }
 
@@ -127,6 +132,10 @@ export class CallCodec<
   }
 
   encodeReply(reply: ReplyOf<A, Code>): Buffer {
+    return this.writeReply(reply).take();
+  }
+
+  writeReply(reply: ReplyOf<A, Code>): ByteWriter {
     return this.#encode(this.#reply, { reply: reply.kind === 'answer' ? reply.response : reply });
   }
 
@@ -167,10 +176,10 @@ export class CallCodec<
     };
   }
 
-  #encode(shape: MessageShape, message: object): Buffer {
+  #encode(shape: MessageShape, message: object): ByteWriter {
     this.#writer.begin();
     shape.writeFields(this.#writer, message);
-    return this.#writer.take();
+    return this.#writer;
   }
 }
 

@@ -76,6 +76,7 @@ export class ByteWriter {
 
   /** The same bytes without a copy. They are valid until the next `begin`. */
   borrow(): Uint8Array {
+    if (this.#at > KEPT_SIZE_BYTES_MAX) return this.take();
     return new Uint8Array(this.#bytes.buffer, 0, this.#at);
   }
 

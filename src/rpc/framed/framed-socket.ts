@@ -9,14 +9,13 @@ import type { Duplex } from 'node:stream';
 import { totalSizeBytes } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { FrameSplitter, SIZE_SIZE_BYTES } from '../../base/frame-splitter.ts';
-import { KIB, MIB } from '../../base/sizes.ts';
+import { Loan } from '../../base/loan.ts';
+import { MIB } from '../../base/sizes.ts';
 
 /** `F`. HTTP/2 begins with `P` from a client and with 0 from a server, TLS with 0x16. */
 export const FRAMED_MARK = 0x46;
 /** The limit equals that of a gRPC message at the port for peers. */
 const FRAME_SIZE_BYTES_MAX = 32 * MIB;
-/** Pieces up to this average size are copied together, which costs less than a write of several buffers. */
-const COPIED_SIZE_BYTES_MAX = 2 * KIB;
 const KEEPALIVE_MS = 1_000;
 /** Silence is counted in timer periods, so that a pause of this process is not mistaken for silence of the other end. */
 const SILENT_PERIODS_MAX = 3;
@@ -53,28 +52,19 @@ export class FramedSocket extends EventEmitter {
     return this.writePieces([message], onWritten);
   }
 
-  /** Writes one message. The pieces must not change until they are written. */
+  /** Writes one message. The pieces are copied at once: TLS would otherwise join them in new memory. */
   writePieces(pieces: readonly Uint8Array[], onWritten?: () => void): boolean {
     const socket = this.#socket;
     if (!socket.writable) return false;
     this.#writtenAtMs = performance.now();
     const sizeBytes = totalSizeBytes(pieces);
-    const isCopied = sizeBytes <= COPIED_SIZE_BYTES_MAX * pieces.length;
-    const head = Buffer.allocUnsafe(SIZE_SIZE_BYTES + (isCopied ? sizeBytes : 0));
-    let at = head.writeUInt32BE(sizeBytes);
-    if (isCopied) {
-      for (const piece of pieces) {
-        head.set(piece, at);
-        at += piece.length;
-      }
-      return socket.write(head, onWritten);
-    }
-    socket.cork();
-    let hasRoom = socket.write(head);
-    for (const [i, piece] of pieces.entries())
-      hasRoom = socket.write(piece, i === pieces.length - 1 ? onWritten : undefined);
-    socket.uncork();
-    return hasRoom;
+    const frame = new Loan(SIZE_SIZE_BYTES + sizeBytes);
+    frame.view.setUint32(frame.extend(SIZE_SIZE_BYTES), sizeBytes);
+    for (const piece of pieces) frame.bytes.set(piece, frame.extend(piece.length));
+    return socket.write(frame.bytes.subarray(0, frame.length), () => {
+      frame.end();
+      onWritten?.();
+    });
   }
 
   /** Ends after what was written. */

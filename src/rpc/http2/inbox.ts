@@ -1,12 +1,16 @@
 /**
  * The bytes of a call's requests that have arrived and are not yet taken, in gRPC's framing: a flag for compression, a size
- * as u32, the message. Memory follows the bytes that arrive, never the size that they claim.
+ * as u32, the message. Memory follows the bytes that arrive, within a factor, never the size that they claim.
  */
+import { KIB } from '../../base/sizes.ts';
 import type { Allowance } from './allowance.ts';
 import { NO_BYTES } from './frames.ts';
 
 export const PREFIX_BYTES = 5;
 export const MESSAGE_FLAG = { plain: 0, compressed: 1 } as const;
+
+/** Each doubling is a new buffer and a copy. So a user's request up to this size gets all its memory once this share has arrived. */
+const AT_ONCE = { sizeBytesMax: 256 * KIB, share: 1 / 16 } as const;
 
 export class Inbox {
   readonly #allowance: Allowance;
@@ -52,9 +56,10 @@ export class Inbox {
     if (this.#to + to - from > this.#ownBytes) {
       const neededBytes = this.sizeBytes + to - from;
       const wholeBytes = PREFIX_BYTES + this.messageBytes;
-      this.#move(
-        neededBytes <= wholeBytes ? Math.min(wholeBytes, 2 * neededBytes) : 2 * neededBytes,
-      );
+      const isAtOnce = wholeBytes <= AT_ONCE.sizeBytesMax && !this.#allowance.isStranger;
+      const isWhole =
+        neededBytes <= wholeBytes && neededBytes >= wholeBytes * (isAtOnce ? AT_ONCE.share : 1 / 2);
+      this.#move(isWhole ? wholeBytes : 2 * neededBytes);
     }
     this.#to += bytes.copy(this.#bytes, this.#to, from, to);
   }

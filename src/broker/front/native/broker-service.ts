@@ -137,7 +137,7 @@ function answerStream(gateway: Answerer, stream: InboundStream): void {
     if (own !== controller) polls.set(number, own);
     const reply = await gateway.answer(call, own.signal);
     polls.delete(number);
-    if (!own.signal.aborted) pipe.push({ number, bytes: BROKER_CALLS.encodeReply(reply) });
+    if (!own.signal.aborted) pipe.push({ number, bytes: BROKER_CALLS.writeReply(reply).borrow() });
   };
   stream.on('cancelled', () => controller.abort());
   stream.on('end', () => stream.end());

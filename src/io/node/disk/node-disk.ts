@@ -18,8 +18,8 @@ import {
 } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { assert } from '../../../base/assert.ts';
+import { unclearedBytes } from '../../../base/bytes.ts';
 import { MIB } from '../../../base/sizes.ts';
-import { unclearedBytes } from '../../../base/slab.ts';
 import {
   type DeviceRead,
   type DirectoryLock,

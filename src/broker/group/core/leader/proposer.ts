@@ -111,6 +111,7 @@ export class Proposer {
     if (this.#replica.leadership()?.term !== term) throw new LeadershipLost();
     const proposal = batch.proposal();
     const outcome = await this.#replica.propose(proposal, onQueued);
+    batch.end();
     if (outcome.kind === 'unknown') throw new LeadershipLost();
     if (outcome.kind === 'rejected') {
       const stall = outcome.why === 'busy' ? stallOf(this.#replica.status()) : null;

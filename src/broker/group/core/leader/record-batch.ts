@@ -1,7 +1,5 @@
 /** The records of one proposal, encoded directly into the buffer that is proposed. */
-import { viewOf } from '../../../../base/bytes.ts';
-import { KIB } from '../../../../base/sizes.ts';
-import { Slab } from '../../../../base/slab.ts';
+import { Loan } from '../../../../base/loan.ts';
 import { makeKeyed } from '../../../../protocol/message/keyed-record.ts';
 import {
   MESSAGE_OVERHEAD_BYTES,
@@ -22,9 +20,6 @@ import type { OutgoingMessage } from '../../../common/broker-api.ts';
 
 /** Allowance for the properties that the broker adds. */
 const PROPERTIES_ROUGH_SIZE_BYTES = 256;
-
-/** A proposal is dropped when its entry is applied, or when the leadership ends. */
-const slab = new Slab(128 * KIB);
 
 /** An estimate, good enough to bound queues and to size buffers. */
 export function roughSizeOf(message: OutgoingMessage | StoredMessage): number {
@@ -51,15 +46,12 @@ export interface DraftLayout extends MessageLayout {
 
 export class RecordBatch {
   readonly #messageRecordAt: number[] = [];
-  #bytes: Uint8Array;
-  #view: DataView;
-  #at = 0;
+  readonly #records: Loan;
   #count = 0;
 
   /** @param sizeBytes the expected total size; too low an estimate costs a copy */
   constructor(sizeBytes: number) {
-    this.#bytes = slab.take(sizeBytes);
-    this.#view = viewOf(this.#bytes);
+    this.#records = new Loan(sizeBytes);
   }
 
   get count(): number {
@@ -68,49 +60,43 @@ export class RecordBatch {
 
   addMessage(message: StoredMessage): void {
     const form = recordFormOf(message);
-    this.#reserve(form.sizeBytes);
-    writeMessageRecord(this.#bytes, this.#view, this.#at, message, form);
-    this.#messageRecordAt.push(this.#at);
-    this.#at += form.sizeBytes;
-    this.#count++;
+    const at = this.#extend('message', form.sizeBytes);
+    writeMessageRecord(this.#records.bytes, this.#records.view, at, message, form);
   }
 
   addDraft(drafts: DataView, draft: DraftLayout, place: DraftPlace): void {
-    const sizeBytes = placedSizeOf(draft, place.storeHost);
-    this.#reserve(sizeBytes);
-    writePlacedDraft({ bytes: this.#bytes, view: this.#view }, this.#at, drafts, draft, place);
-    this.#messageRecordAt.push(this.#at);
-    this.#at += draft.isKeyed ? makeKeyed(this.#bytes, this.#view, this.#at) : sizeBytes;
-    this.#count++;
+    const records = this.#records;
+    const at = this.#extend('message', placedSizeOf(draft, place.storeHost));
+    writePlacedDraft(records, at, drafts, draft, place);
+    if (draft.isKeyed) records.length = at + makeKeyed(records.bytes, records.view, at);
   }
 
   /** Adds a copy of a held record, with its place in a queue. */
   addHeld(record: Uint8Array, place: QueuePlace): void {
-    const at = this.#at;
+    const at = this.#records.length;
     this.add({ kind: 'message', bytes: record });
-    placeHeldRecord(this.#view, at, place);
+    placeHeldRecord(this.#records.view, at, place);
   }
 
   add({ kind, bytes }: EncodedRecord): void {
-    this.#reserve(bytes.length);
-    this.#bytes.set(bytes, this.#at);
-    if (kind === 'message') this.#messageRecordAt.push(this.#at);
-    this.#at += bytes.length;
-    this.#count++;
+    const at = this.#extend(kind, bytes.length);
+    this.#records.bytes.set(bytes, at);
   }
 
-  /** No record may be added afterwards. */
+  /** No record may be added afterwards. The bytes are valid until `end`. */
   proposal(): RecordsProposal {
-    const bytes = this.#bytes;
-    const records = this.#at === bytes.length ? bytes : bytes.subarray(0, this.#at);
-    return { records, messageRecordAt: this.#messageRecordAt };
+    return { records: this.#records.used, messageRecordAt: this.#messageRecordAt };
   }
 
-  #reserve(sizeBytes: number): void {
-    if (this.#bytes.length - this.#at >= sizeBytes) return;
-    const larger = slab.take(2 * (this.#at + sizeBytes));
-    larger.set(this.#bytes.subarray(0, this.#at));
-    this.#bytes = larger;
-    this.#view = viewOf(larger);
+  /** Call it when the proposal has its outcome. The entry is a copy. */
+  end(): void {
+    this.#records.end();
+  }
+
+  #extend(kind: EncodedRecord['kind'], sizeBytes: number): number {
+    const at = this.#records.extend(sizeBytes);
+    if (kind === 'message') this.#messageRecordAt.push(at);
+    this.#count++;
+    return at;
   }
 }
