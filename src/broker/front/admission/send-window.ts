@@ -15,9 +15,9 @@ const GROWTH_MAX = 2;
 export interface Begun {
   readonly atMs: number;
   readonly number: number;
-  /** What was in progress with it. */
+  /** The size of all sends in progress when it began, its own included. */
   readonly usedBytes: number;
-  /** 0 once it no longer counts. */
+  /** Its part of the window. 0 once it has ended, was overtaken or is stuck. */
   sizeBytes: number;
   next: Begun | null;
 }
@@ -82,7 +82,7 @@ export class SendWindow {
     this.#release(-1, nowMs);
   }
 
-  /** By Little's law. A send that was quick beside few others says nothing about more. */
+  /** Scales the window so that a send takes the target time. It grows only if it was full: a light load shows no capacity. */
   #resize(usedBytes: number, tookMs: number): void {
     if (tookMs <= LIMITS.targetMs && usedBytes < this.#sizeBytes) return;
     const sizeBytes =

@@ -3,19 +3,18 @@
 import { assert } from '../../../../base/assert.ts';
 import { viewOf } from '../../../../base/bytes.ts';
 import type { PhysicalOffset } from '../../../../base/units.ts';
-import { recordPlaceAt } from '../../../../protocol/log/records.ts';
 import {
   decodeMessageRecord,
   type StoredMessage,
   TOTAL_SIZE_AT,
 } from '../../../../protocol/message/message-record.ts';
-import { ENTRY_HEADER_SIZE_BYTES } from '../../../../raft/entry.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import { type CommitLog, EntriesGone } from '../../../../store/log/commit-log.ts';
 import type { DerivedState, QueueUnit } from '../../../../store/state/derived-state.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { localPhysicalOf } from './shown-message.ts';
+import { warmOffset } from './warm-reads.ts';
 
 const SIZE_FIELD_END = TOTAL_SIZE_AT + 4;
 
@@ -99,17 +98,13 @@ export async function findMessageAt(
     const carriedTo = carriedHoldAt(state, physicalOffset);
     if (carriedTo !== null) return readMessageAt(log, carriedTo);
   }
-  const entry = await log.readEntryAt(physicalOffset);
-  if (entry?.desc.type !== 'data' || entry.desc.index > state.appliedIndex) return null;
-  const end = ENTRY_HEADER_SIZE_BYTES + entry.desc.payloadSizeBytes;
-  const view = viewOf(entry.bytes.subarray(0, end));
-  const wanted = physicalOffset - entry.desc.physicalOffset;
-  for (let at: number = ENTRY_HEADER_SIZE_BYTES; at < end && at <= wanted; ) {
-    const { kind, sizeBytes } = recordPlaceAt(view, at);
-    if (at === wanted) return kind === 'message' ? decodeMessageRecord(entry.bytes, at) : null;
-    at += sizeBytes;
-  }
-  return null;
+  // The list proves that a record begins here. The bytes alone could be a body that imitates one.
+  await warmOffset(state, physicalOffset);
+  const { messageList } = state.tables;
+  const number = messageList.numberAt(physicalOffset);
+  const isListed =
+    number < messageList.next && messageList.physicalOffset(number) === physicalOffset;
+  return isListed ? readMessageAt(log, physicalOffset) : null;
 }
 
 /** Retention copies a held message forward, and its producer knows only the first offset. */

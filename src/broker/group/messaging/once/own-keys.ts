@@ -23,6 +23,7 @@ import { isPassedOn } from '../../../../store/state/features/holds/outbound.ts';
 import { ViewRevoked } from '../../../../store/state/kv/kv-store.ts';
 import { heldMessages } from '../../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND, type Hold } from '../../../../store/state/tables/holds/hold-table.ts';
+import type { Depth } from '../../../../store/state/tables/messages/once-keys.ts';
 import type { OutgoingMessage } from '../../../common/broker-api.ts';
 import { LeadershipLost } from '../../../common/leadership-lost.ts';
 import { originOf, withoutEntryMark } from '../../../common/message-identity.ts';
@@ -68,7 +69,9 @@ export class OwnKeys {
   /** @throws BrokerError if it cannot be known */
   async find(topic: string, sought: SoughtKey): Promise<Found> {
     const slot = this.#searchCount++ % ONCE.searchesMax;
-    const search = Promise.resolve(this.#running[slot]).then(() => this.#search(topic, sought));
+    const search = Promise.resolve(this.#running[slot]).then(() =>
+      this.#search(topic, sought, 'newest'),
+    );
     this.#running[slot] = Promise.allSettled([search]);
     try {
       return await search;
@@ -80,9 +83,9 @@ export class OwnKeys {
   }
 
   /** Newest first. Call this only soon after `find`, which has brought the pages into memory. @throws BrokerError */
-  offsetsOf(topic: string, key: string): readonly PhysicalOffset[] {
+  offsetsOf(topic: string, key: string, depth: Depth = 'all'): readonly PhysicalOffset[] {
     const { state } = this.#context;
-    const offsets = state.tables.onceKeys.offsetsOf(state.topicNumber(topic), key);
+    const offsets = state.tables.onceKeys.offsetsOf(state.topicNumber(topic), key, depth);
     if (offsets === null) throw brokerError('onceKeyCrowded', { key: quoted(key) });
     return offsets;
   }
@@ -101,15 +104,16 @@ export class OwnKeys {
     );
   }
 
-  async #search(topic: string, sought: SoughtKey): Promise<Found> {
+  /** The newest record nearly always decides, so the older ones are searched only if it does not. */
+  async #search(topic: string, sought: SoughtKey, depth: Depth): Promise<Found> {
     const { afterMs, key, timer } = sought;
     const { proposer, replica, state } = this.#context;
     proposer.requireTerm();
     const topicNumber = state.topicNumber(topic);
     const holds = state.tables.of(heldMessages);
     this.#loadFilter();
-    await state.tables.onceKeys.warm(topicNumber, key);
-    const offsets = this.offsetsOf(topic, key);
+    await state.tables.onceKeys.warm(topicNumber, key, depth);
+    const offsets = this.offsetsOf(topic, key, depth);
     const newestOffset = offsets[0] ?? -1;
     let leaving: KeyHolder | null = null;
     for (const physicalOffset of offsets) {
@@ -136,10 +140,11 @@ export class OwnKeys {
       else if (leaving === null || (!isHeld(message) && (await this.#isAlike(leaving, message))))
         return { holder, newestOffset };
     }
+    if (depth === 'newest') return this.#search(topic, sought, 'all');
     if (leaving !== null) return { holder: leaving, newestOffset };
     // A held message may have been delivered or carried forward during the reads.
     const isOutdated = offsets.length > 0 && (this.offsetsOf(topic, key)[0] ?? -1) > newestOffset;
-    return isOutdated ? this.#search(topic, sought) : { holder: null, newestOffset };
+    return isOutdated ? this.#search(topic, sought, depth) : { holder: null, newestOffset };
   }
 }
 

@@ -206,7 +206,7 @@ export class FormerOwners {
     const { state } = this.#context;
     const { group, topic, queueId } = queue;
     if (!this.#isUnknown(queue) || queueId >= (state.topic(topic)?.queueCount ?? 0)) return false;
-    const { consumerOffset } = state.progress(group, topic, queueId);
+    const consumerOffset = state.consumerOffset(group, topic, queueId);
     return epoch > 0 || at > firstReadableFrom(state, queue, consumerOffset);
   }
 

@@ -268,7 +268,7 @@ function startOfUnknownGroup(
   if (!rewindsUnknown(state) || state.pulling.reset(queue) !== null) return null;
   if (queueId >= (state.topic(topic)?.queueCount ?? 0)) return null;
   const to = hasOffset(state, queue)
-    ? state.progress(group, topic, queueId).consumerOffset
+    ? state.consumerOffset(group, topic, queueId)
     : rewindTargetOf(state, queue);
   return at > to ? to : null;
 }

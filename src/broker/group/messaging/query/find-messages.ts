@@ -162,8 +162,7 @@ function queuesOf(
     const { min: minOffset, next: nextOffset } = state.queueRange(topic, queueId);
     const storedBefore = (offset: QueueOffset): number =>
       state.queueUnitBefore(topic, queueId, offset)?.storeTimestampMs ?? 0;
-    const saved =
-      group === null ? QueueOffset(0) : state.progress(group, topic, queueId).consumerOffset;
+    const saved = group === null ? QueueOffset(0) : state.consumerOffset(group, topic, queueId);
     const consumerOffset = isBroadcasting ? nextOffset : saved;
     const shown = (queueOffset: QueueOffset) =>
       shownOffsetOf(state, { topic, queueId, queueOffset });

@@ -36,8 +36,10 @@ const EMPTY_ROW = Uint8Array.of(0);
 /** Counts entries by the low bits of their hash. */
 const tally = new Uint32Array(1024);
 
-/** Message numbers, and the key of each list of a frequent hash just before that list is read. */
+/** Message numbers, and what is read next: `RUNS`, or the key of a frequent hash's list. */
 type Walk = Generator<number | KvKey, void>;
+/** The hash's rows in all runs. */
+const RUNS: KvKey = '';
 
 export class HashIndex {
   readonly #overlay: Overlay;
@@ -97,8 +99,7 @@ export class HashIndex {
   async warm(hash: number, countMax: number, before = Number.POSITIVE_INFINITY): Promise<void> {
     if (this.#messageList.next <= this.#from) return;
     if (this.#tail === null) await this.#warmTail();
-    await this.#warmRuns(hash);
-    const lists = new Set<KvKey>();
+    const warmed = new Set<KvKey>();
     const numbers: number[] = [];
     // Rows change during a wait, so the walk starts again after each.
     for (let walk = this.#numbersNear(hash, before); numbers.length < countMax; ) {
@@ -107,9 +108,9 @@ export class HashIndex {
       const end = numbers.at(-1) ?? before;
       if (typeof value === 'number') {
         if (value < end) numbers.push(value);
-      } else if (!lists.has(value)) {
-        lists.add(value);
-        await this.#overlay.warm([value]);
+      } else if (!warmed.has(value)) {
+        warmed.add(value);
+        await (value === RUNS ? this.#warmRuns(hash) : this.#overlay.warm([value]));
         walk = this.#numbersNear(hash, end);
       }
     }
@@ -149,6 +150,7 @@ export class HashIndex {
     const sealedEnd = this.#sealedEnd;
     for (const message of this.#tailBefore(next).messagesOf(hash))
       if (sealedEnd + message >= this.#floor) yield sealedEnd + message;
+    yield RUNS;
     const size = runSizeOf(shape, shape.topLevel);
     for (let run = Math.floor(next / size); (run + 1) * size > this.#floor; run--) {
       yield* this.#numbersIn(shape.topLevel, run, hash, Math.min(sealedEnd, before));

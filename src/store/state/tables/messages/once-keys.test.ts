@@ -90,6 +90,16 @@ test('after a restart, keys are found while the filter loads, and only warmed ro
   equal(Array.from({ length: 70_005 }, mayHave).indexOf(false), 70_004);
 });
 
+test('the newest record of a recent key is found without a row of the older runs', async (t) => {
+  const kv = Object.assign(new MemoryKvStore(), { warm: async (_keys: readonly string[]) => {} });
+  const { state } = await filled(kv, 70_000);
+  const { onceKeys } = state.tables;
+  const [get, warm] = [t.mock.method(kv, 'get'), t.mock.method(kv, 'warm')];
+  await onceKeys.warm(state.topicNumber('a'), 'k69999', 'newest');
+  equal(onceKeys.offsetsOf(state.topicNumber('a'), 'k69999', 'newest')?.length, 1);
+  deepEqual([get.mock.callCount(), warm.mock.calls.flatMap((call) => call.arguments[0])], [0, []]);
+});
+
 test('a replica that begins with a snapshot has the same keys and live rows', async () => {
   const [kv, installed] = [new MemoryKvStore(), new MemoryKvStore()];
   const { log, state } = await filled(kv, 9_000);

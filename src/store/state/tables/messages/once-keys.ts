@@ -40,6 +40,9 @@ export function isWholePrintRow(key: KvKey, firstNumber: number): boolean {
   return readU64Key(key, oncePrints.prefix.length) >= firstNumber;
 }
 
+/** `newest` stops at the first message with the key's hash, which may have another key. `all` reads a row of every run. */
+export type Depth = 'newest' | 'all';
+
 export class OnceKeys {
   readonly #overlay: Overlay;
   readonly #messageList: MessageList;
@@ -100,16 +103,21 @@ export class OnceKeys {
   }
 
   /** Brings the pages that `offsetsOf` will read into memory, on another thread. */
-  async warm(topicNumber: number, key: string): Promise<void> {
-    if (!this.mayHave(topicNumber, key)) return;
-    await this.#hashes.warm(hashOf(topicNumber, key), HASH_COLLISIONS_MAX + 1);
+  async warm(topicNumber: number, key: string, depth: Depth = 'all'): Promise<void> {
+    const hash = hashOf(topicNumber, key);
+    if (!this.mayHave(topicNumber, key) || this.#absent.get(hash | 0)) return;
+    await this.#hashes.warm(hash, depth === 'all' ? HASH_COLLISIONS_MAX + 1 : 1);
   }
 
   /** @returns the records with the key, newest first; null if too many have its hash to tell */
-  offsetsOf(topicNumber: number, key: string): readonly PhysicalOffset[] | null {
+  offsetsOf(
+    topicNumber: number,
+    key: string,
+    depth: Depth = 'all',
+  ): readonly PhysicalOffset[] | null {
     if (!this.mayHave(topicNumber, key)) return [];
     const terms = new IndexTerms();
-    const offsets = this.#numbersOf(hashOf(topicNumber, key))?.flatMap((number) => {
+    const offsets = this.#numbersOf(hashOf(topicNumber, key), depth)?.flatMap((number) => {
       const unit = this.#messageList.read(number, terms);
       const hasKey = unit.topicNumber === topicNumber && terms.has(onceTermOf(key));
       return hasKey ? [unit.physicalOffset] : [];
@@ -140,11 +148,12 @@ export class OnceKeys {
     return this.#loadedRows === Number.POSITIVE_INFINITY;
   }
 
-  #numbersOf(hash: number): readonly number[] | null {
+  #numbersOf(hash: number, depth: Depth): readonly number[] | null {
     if (this.#absent.get(hash | 0)) return [];
     const numbers: number[] = [];
     for (const number of this.#hashes.numbersOf(hash)) {
       if (numbers.push(number) > HASH_COLLISIONS_MAX) return null;
+      if (depth === 'newest') break;
     }
     if (numbers.length === 0) this.#absent.set(hash | 0, true);
     return numbers;
