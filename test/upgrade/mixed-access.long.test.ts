@@ -36,6 +36,7 @@ test('users are served and revoked under a leader of either version', options, a
       return stdout;
     };
     for (const leader of [OLD, NEW]) {
+      await cluster.converged();
       await run('transfer', leader);
       const guest = { user: `guest-${leader}`, secret: 'secret of a guest' };
       await scene.addUser(guest, '--super');

@@ -21,6 +21,7 @@ const POLL_INTERVAL_MS = 50;
 /** Small, so that a test goes through several. */
 const SEGMENT_SIZE_BYTES_DEFAULT = 4 * 1024 * 1024;
 
+const LOG_END_LENGTH = 2_000;
 /** Four listeners and a gap: a broker also takes the port two below its remoting port. */
 const PORTS_PER_NODE = 6;
 
@@ -285,6 +286,11 @@ export class TestCluster {
       const last = all.map((each) => each?.get('mqraft_raft_last_index') ?? null);
       const first = applied[0] ?? null;
       return [...applied, ...last].every((index) => index === first) ? first : null;
+    }).catch((cause: unknown) => {
+      const logs = nodeIds.map(
+        (nodeId) => `${nodeId}: ${this.logOf(nodeId).slice(-LOG_END_LENGTH)}`,
+      );
+      throw new Error(`${String(cause)}; the logs end with\n${logs.join('\n')}`, { cause });
     });
     return LogIndex(want);
   }
@@ -361,7 +367,11 @@ export class TestCluster {
       );
       const fail = (why: string, Failure: new (message: string) => Error = Error): void => {
         clearTimeout(timer);
-        reject(new Failure(`${name} ${why}; its log ends with: ${this.logOf(name).slice(-2000)}`));
+        reject(
+          new Failure(
+            `${name} ${why}; its log ends with: ${this.logOf(name).slice(-LOG_END_LENGTH)}`,
+          ),
+        );
       };
       child.stdout.once('data', () => {
         clearTimeout(timer);
