@@ -178,7 +178,16 @@ tests:
         values: "79x100 80x500"
       - series: mqraft_limit_max{instance="n1",setting="topics-max"}
         values: "100x600"
+      - series: mqraft_message_groups_held{instance="n1",consumer_group="billing",topic="orders"}
+        values: "2x600"
     alert_rule_test:
+      - eval_time: 5m
+        alertname: MqRaftMessageGroupHeld
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: n1, consumer_group: billing, topic: orders }
+            exp_annotations:
+              summary: Dead letters of billing hold 2 message group(s) of orders
+              description: "`mq-raft group describe billing` names them, and why their messages have died."
       - eval_time: 5m
         alertname: MqRaftStrandedEntries
         exp_alerts:

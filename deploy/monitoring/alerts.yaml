@@ -220,6 +220,13 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The broker group of {{ $labels.instance }} lacks committed entries that one member has
+      - alert: MqRaftMessageGroupHeld
+        expr: mqraft_message_groups_held > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Dead letters of {{ $labels.consumer_group }} hold {{ $value }} message group(s) of {{ $labels.topic }}
+          description: "`mq-raft group describe {{ $labels.consumer_group }}` names them, and why their messages have died."
       - alert: MqRaftStillPaused
         expr: mqraft_deletion_paused + mqraft_timers_paused > 0
         for: 1h

@@ -227,6 +227,12 @@ const ROWS: Readonly<Record<string, Row>> = {
     kind: 'deadLettersReplayed',
     leaderless: OUTCOME_UNKNOWN,
   },
+  'dlq discard': {
+    args: ['billing', '--all'],
+    table: /^1 message was discarded/,
+    kind: 'deadLettersDiscarded',
+    leaderless: OUTCOME_UNKNOWN,
+  },
   'dlq export': {
     args: ['billing'],
     table: /"body":"hello"/,

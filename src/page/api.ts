@@ -345,6 +345,8 @@ export interface LetterView {
   readonly tag: string | null;
   readonly diedAtMs: number;
   readonly replayedAtMs: number | null;
+  readonly isDiscarded: boolean;
+  readonly isHolding: boolean;
   readonly death: Death | null;
   readonly body: BodyView;
 }
@@ -398,6 +400,7 @@ export interface ReplayOrder {
   readonly offsets: readonly number[];
   /** Each run has its own id, so that a repeated request replays nothing twice. */
   readonly runId: string;
+  readonly isDiscard?: boolean;
 }
 
 export interface ResetRequest {

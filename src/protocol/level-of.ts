@@ -105,6 +105,8 @@ export const LEVEL_OF = {
   rowChecksums: 7,
   /** A broker group says when it has told another of all its subscriptions. */
   allTold: 7,
+  /** A dead letter can hold its message group, and can be discarded (ADR-43). */
+  letterHolds: 7,
   /** Delayed messages are listed by key, and a recalled one keeps its once key against repeats. */
   timers: 7,
   /** The check `keptRoutes`. */

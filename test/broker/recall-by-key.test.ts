@@ -3,7 +3,7 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { CLI_EXIT } from '../../src/cli/invocation/exit-codes.ts';
 import type { DelayedListRequest } from '../../src/protocol/requests/delayed.ts';
-import { TOPIC } from './broker-fixture.ts';
+import { openBroker, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
 import { HOUR_MS, openScene } from './keeping-scene.ts';
 import { aCluster, moveTo } from './move-scene.ts';
@@ -112,6 +112,7 @@ test('the next owner of a topic does not revive what was recalled at an earlier 
 });
 
 test('level 6 refuses the list', async (t) => {
-  const { ask } = await aCluster(t, { featureLevel: 6 });
-  await rejects(ask(listOf('a')), /feature level 7/);
+  const { broker, serve } = await openBroker({ featureLevel: 6 });
+  t.after(() => broker.close());
+  await rejects(serve(listOf('a'), 'delayedList'), /feature level/);
 });

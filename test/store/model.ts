@@ -145,6 +145,7 @@ export class Model {
       case 'topicKeepPut':
       case 'keepDefaultPut':
       case 'originalNote':
+      case 'letterEnd':
         // test/broker/keep-unconsumed.test.ts looks at what follows from them.
         return { kind: command.kind };
       case 'messagesCarry':

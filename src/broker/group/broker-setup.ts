@@ -39,6 +39,7 @@ import { Settings } from './core/metadata/settings.ts';
 import { StandbyLag } from './core/standby/standby-lag.ts';
 import { DayReconciler } from './messaging/account/day-reconciler.ts';
 import type { ActivitySources } from './messaging/activity/handlers.ts';
+import { LostLetters } from './messaging/dead-letters/holding-letters.ts';
 import type { DueHoldsTask } from './messaging/holds/due-holds-task.ts';
 import { HoldCarrier } from './messaging/holds/hold-carrier.ts';
 import type { LiteTopics } from './messaging/lite/lite-topics.ts';
@@ -216,6 +217,7 @@ export function ownTasks(
     context.takeovers,
     new TermRecorder(context),
     new DayReconciler(context),
+    new LostLetters(context),
     renewer,
     retentionOf(context, purger, options),
     holding,

@@ -217,7 +217,7 @@ function topicRequest(entry: Entry<'topics'>, before: Entry<'topics'> | null): T
 }
 
 function groupRequest(entry: Entry<'groups'>): GroupChangeRequest {
-  const { attempts, backoff, deadLetterTopic, liteModel, name } = entry;
+  const { attempts, backoff, deadLetterTopic, liteModel, name, onDeadLetter } = entry;
   return {
     kind: 'groupChange',
     group: name,
@@ -226,6 +226,7 @@ function groupRequest(entry: Entry<'groups'>): GroupChangeRequest {
     ...(backoff !== undefined && parseDelays(backoff)),
     ...(deadLetterTopic !== undefined && { deadLetterTopic }),
     ...(liteModel !== undefined && liteChoicesOf(liteModel)),
+    ...(onDeadLetter !== undefined && { holdsOrder: onDeadLetter === 'hold' }),
   };
 }
 

@@ -66,6 +66,7 @@ export function topicEntry(topic: TopicDescription) {
 export function groupEntry({
   deadLetterTopic,
   group,
+  holdsOrder = false,
   isExclusive = false,
   isWildcard = false,
   maxAttempts,
@@ -77,6 +78,7 @@ export function groupEntry({
     backoff: backoffValue(delayFieldsOf(retry)),
     deadLetterTopic: deadLetterTopic ?? `%DLQ%${group}`,
     liteModel: liteModelOf({ isExclusive, isWildcard }),
+    onDeadLetter: holdsOrder ? ('hold' as const) : ('continue' as const),
   };
 }
 

@@ -12,7 +12,7 @@ import { parseAddressRange } from '../../protocol/security/address-range.ts';
 
 import { mapAllTopicSettings } from '../../protocol/topic-settings.ts';
 
-import { ATTEMPTS_MAX, LITE_MODELS, parseDelays } from '../group/policy-options.ts';
+import { ATTEMPTS_MAX, LITE_MODELS, ON_DEAD_LETTER, parseDelays } from '../group/policy-options.ts';
 
 import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
@@ -104,6 +104,7 @@ const group = mapOf({
   backoff: parsedBy(parseDelays).transform(backoffValue).exactOptional(),
   deadLetterTopic: text.refine(isFilled, 'is empty').exactOptional(),
   liteModel: oneOf(LITE_MODELS).exactOptional(),
+  onDeadLetter: oneOf(ON_DEAD_LETTER).exactOptional(),
 });
 
 const network = text.refine(

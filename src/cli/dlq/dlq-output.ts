@@ -1,9 +1,10 @@
 /** Dead letters and replay results, as text and as JSON. */
 import { createHash } from 'node:crypto';
-import type { DeadLetter, DeathReason, ReplayOutcome } from '../../protocol/broker-api.ts';
+import type { DeadLetter, ReplayOutcome } from '../../protocol/broker-api.ts';
 import { ONCE_KEY_SIZE_BYTES_MAX, ONCE_PROPERTY } from '../../protocol/message/once-key.ts';
 import { expandedBody } from '../message/body.ts';
 import { bodyFields, bodyText, cut } from '../message/message-output.ts';
+import { DEATH_TEXTS } from '../output/death-texts.ts';
 import { API_VERSION, jsonLine } from '../output/json.ts';
 import {
   type Column,
@@ -14,14 +15,6 @@ import {
   printable,
   timeText,
 } from '../output/text.ts';
-
-const REASONS: Readonly<Record<DeathReason, string>> = {
-  failed: 'consumer failed',
-  expired: 'no answer',
-  givenUp: 'given up',
-  tooLarge: 'too large',
-  unwanted: 'not requested',
-};
 
 const COLUMNS: readonly Column[] = [
   { title: 'letter', align: 'right' },
@@ -38,10 +31,14 @@ export function lettersText(letters: readonly DeadLetter[], width: number, paint
     cell(timeText(letter.diedAtMs)),
     cell(placeText(letter)),
     cell(letter.death?.attempts ?? '-'),
-    cell(letter.death === null ? '-' : REASONS[letter.death.reason]),
-    cell(letter.replayedAtMs === null ? '-' : 'yes'),
+    cell(letter.death === null ? '-' : DEATH_TEXTS[letter.death.reason]),
+    cell(markOf(letter) ?? (letter.replayedAtMs === null ? '-' : 'yes')),
   ]);
   return `${fittingTable(COLUMNS, rows, { dispensable: ['attempts', 'died'] }, width, paint).join('\n')}\n`;
+}
+
+function markOf({ isDiscarded, isHolding }: DeadLetter): string | null {
+  return isHolding ? 'holds' : isDiscarded ? 'discarded' : null;
 }
 
 /** All details of one dead letter. @param columns null: the body is not truncated */
@@ -49,7 +46,7 @@ export function letterText(letter: DeadLetter, paint: Paint, columns: number | n
   const { death, tag, keys, userProperties, replayedAtMs } = letter;
   const body = expandedBody(letter);
   const how =
-    death === null ? '' : ` after ${plural(death.attempts, 'attempt')}, ${REASONS[death.reason]}`;
+    death === null ? '' : ` after ${plural(death.attempts, 'attempt')}, ${DEATH_TEXTS[death.reason]}`;
   const properties = Object.entries(userProperties).map(([name, value]) => `${name}=${value}`);
   const facts: readonly (readonly [string, string | null])[] = [
     ['letter', String(letter.letterOffset)],
@@ -58,7 +55,11 @@ export function letterText(letter: DeadLetter, paint: Paint, columns: number | n
     ['died', `${timeText(letter.diedAtMs)}${how}`],
     ['error', death?.error ?? null],
     ['last held by', death?.clientId || null],
-    ['replayed', replayedAtMs === null ? 'no' : timeText(replayedAtMs)],
+    [
+      letter.isDiscarded ? 'discarded' : 'replayed',
+      replayedAtMs === null ? 'no' : timeText(replayedAtMs),
+    ],
+    ['holds', letter.isHolding ? (letter.messageGroup ?? letter.liteTopic ?? 'its queue') : null],
     ['tag', tag],
     ['keys', keys.join(' ') || null],
     ['properties', properties.join(' ') || null],
@@ -130,6 +131,8 @@ function letterObject(group: string, letter: DeadLetter): object {
     bornAt: at(letter.bornTimestampMs),
     diedAt: at(letter.diedAtMs),
     replayedAt: letter.replayedAtMs === null ? null : at(letter.replayedAtMs),
+    ...(letter.isDiscarded && { isDiscarded: true }),
+    ...(letter.isHolding && { isHolding: true }),
     ...bodyFields(expandedBody(letter)),
   };
 }
@@ -140,15 +143,20 @@ export interface ReplaySummary {
   readonly group: string;
   readonly copyTo: string | null;
   readonly isDryRun: boolean;
+  readonly isDiscard?: boolean;
   readonly tally: ReplayTally;
 }
 
-export function replayText({ group, copyTo, isDryRun, tally }: ReplaySummary): string {
+export function replayText({ group, copyTo, isDiscard, isDryRun, tally }: ReplaySummary): string {
   const to = copyTo === null ? `to consumer group ${group}` : `to topic ${copyTo}`;
-  const verb = isDryRun ? 'would be sent' : tally.replayed === 1 ? 'was sent' : 'were sent';
+  const verb = isDryRun ? 'would be' : tally.replayed === 1 ? 'was' : 'were';
   const again = copyTo === null ? 'again ' : '';
+  const done = isDiscard ? 'discarded' : `sent ${again}${to}`;
   const notes: readonly (readonly [number, string])[] = [
-    [tally.before, 'replayed before; --again repeats it'],
+    [
+      tally.before,
+      isDiscard ? 'replayed or discarded before' : 'replayed before; --again repeats it',
+    ],
     [tally.held, 'already delivered to the consumer group, or waiting for delivery'],
     [
       tally.originalGone,
@@ -157,10 +165,14 @@ export function replayText({ group, copyTo, isDryRun, tally }: ReplaySummary): s
     [tally.gone, 'not a dead letter of this consumer group, or deleted meanwhile'],
   ];
   const lines = notes.flatMap(([count, why]) => (count === 0 ? [] : [`  ${count} ${why}`]));
-  return `${[`${plural(tally.replayed, 'message')} ${verb} ${again}${to}`, ...lines].join('\n')}\n`;
+  return `${[`${plural(tally.replayed, 'message')} ${verb} ${done}`, ...lines].join('\n')}\n`;
 }
 
-export function replayJson({ group, copyTo, isDryRun, tally }: ReplaySummary): string {
+export function replayJson({ group, copyTo, isDiscard, isDryRun, tally }: ReplaySummary): string {
+  if (isDiscard) {
+    const [discarded, before, gone] = [tally.replayed, tally.before, tally.gone].map(String);
+    return jsonLine({ kind: 'deadLettersDiscarded', group, isDryRun, discarded, before, gone });
+  }
   const counts = Object.entries(tally).map(([outcome, count]) => [outcome, String(count)]);
   return jsonLine({
     kind: 'deadLettersReplayed',

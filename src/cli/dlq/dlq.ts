@@ -1,4 +1,4 @@
-/** `mq-raft dlq list|show|replay|export`: messages that a consumer group could not consume. */
+/** `mq-raft dlq list|show|replay|discard|export`: messages that a consumer group could not consume. */
 
 import { type Command, Option } from 'commander';
 import { brokerGroupOption } from '../change/change-options.ts';
@@ -69,6 +69,7 @@ export function addDlqCommand(program: Command, run: Run): Command {
       }),
     );
   addReplay(dlq, run);
+  addDiscard(dlq, run);
   addExport(dlq, run);
   return dlq;
 }
@@ -94,6 +95,22 @@ function addReplay(dlq: Command, run: Run): void {
     .action((consumerGroup: string, letters: string[], options: ReplayOptions, command: Command) =>
       run(command, (invocation) => replay(invocation, consumerGroup, letters, options), 'write'),
     );
+}
+
+function addDiscard(dlq: Command, run: Run): void {
+  dlq
+    .command('discard')
+    .description('give up dead letters, so that the messages they hold go on')
+    .argument('<group>', 'consumer group')
+    .argument('[letter...]', LETTERS)
+    .option('--all', 'all that were not replayed or discarded yet')
+    .option('--dry-run', 'print what would be discarded, and change nothing')
+    .addOption(brokerGroupOption())
+    .addHelpText('after', DISCARD_HELP)
+    .action((consumerGroup: string, letters: string[], flags: object, command: Command) => {
+      const options = { ...flags, rate: RATE_MAX, isDiscard: true } as const;
+      return run(command, (each) => replay(each, consumerGroup, letters, options), 'write');
+    });
 }
 
 function addExport(dlq: Command, run: Run): void {
@@ -147,6 +164,13 @@ Examples:
   mq-raft dlq replay billing --all --rate 20
   mq-raft dlq replay billing 3 7-12
   mq-raft dlq replay billing 17 --copy-to orders-to-check`;
+
+const DISCARD_HELP = `
+A discarded letter stays in the list until it expires, and only a replay with
+--again delivers it.
+
+Examples:
+  mq-raft dlq discard billing 17`;
 
 const EXPORT_HELP = `
 A body that is not text is in bodyBase64. A message that had an ONCE_KEY gets a

@@ -1,5 +1,5 @@
 /**
- * `mq-raft dlq replay`: replays dead letters oldest first, at a limited rate. The broker records what was replayed, so
+ * `mq-raft dlq replay|discard`: settles dead letters oldest first, at a limited rate. The broker records what was replayed, so
  * an interrupted run can be repeated.
  */
 import type { DeadLetter, ReplayOutcome } from '../../protocol/broker-api.ts';
@@ -18,6 +18,7 @@ export interface ReplayOptions {
   readonly copyTo?: string;
   readonly rate: number;
   readonly dryRun?: true;
+  readonly isDiscard?: true;
 }
 
 /** The rate limit is spread over this many requests per second. */
@@ -82,8 +83,8 @@ class ReplayRun {
   }
 
   summary(): ReplaySummary {
-    const { copyTo = null, dryRun = false } = this.#options;
-    return { group: this.#consumerGroup, copyTo, isDryRun: dryRun, tally: this.#tally };
+    const { copyTo = null, dryRun = false, isDiscard = false } = this.#options;
+    return { group: this.#consumerGroup, copyTo, isDiscard, isDryRun: dryRun, tally: this.#tally };
   }
 
   async run(choice: LetterChoice): Promise<void> {
@@ -119,8 +120,9 @@ class ReplayRun {
     }
   }
 
-  #isDue({ replayedAtMs }: DeadLetter): boolean {
+  #isDue({ isHolding, replayedAtMs }: DeadLetter): boolean {
     if (replayedAtMs === null || this.#options.again === true) return true;
+    if (isHolding && this.#options.copyTo === undefined) return true;
     this.#tally.before++;
     return false;
   }
@@ -140,10 +142,10 @@ class ReplayRun {
     letters: readonly DeadLetter[],
   ): Promise<void> {
     await this.#pace.take(letters.length);
-    const { copyTo = null, again: isRepeated = false } = this.#options;
+    const { copyTo = null, again: isRepeated = false, isDiscard } = this.#options;
     const offsets = letters.map(({ letterOffset }) => letterOffset);
     const order = { group: this.#consumerGroup, offsets, copyTo, isRepeated, runId: this.#runId };
-    const asked = { ...order, ...brokerGroup };
+    const asked = { ...order, ...brokerGroup, ...(isDiscard && { isDiscard }) };
     const outcomes = await this.#invocation.client().replay(asked, { signal });
     for (const outcome of outcomes) this.#tally[outcome]++;
   }

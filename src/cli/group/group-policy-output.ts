@@ -57,6 +57,7 @@ export function policyLines(group: GroupDescription, paint: Paint): readonly str
     ...(group.isPaused ? [`${label('paused')}${paint(pauseText(group), 'bad')}`] : []),
     `${label('attempts')}${maxAttempts}, then to ${grave}`,
     `${label('backoff')}${backoffText(group)}`,
+    ...(group.holdsOrder ? [`${label('order')}a dead letter holds its message group`] : []),
     ...(group.isWildcard ? [`${label('lite topics')}all, without subscribing`] : []),
     ...(liteModelOf(group) === 'exclusive' ? [`${label('lite topics')}one consumer each`] : []),
   ];
@@ -152,6 +153,7 @@ export function groupObject(group: GroupDescription): object {
     backoff: retry && { firstMs: retry.firstMs, lastMs: retry.lastMs, delaysMs: retry.delaysMs },
     deadLetterTopic: group.deadLetterTopic,
     liteModel: liteModelOf(group),
+    onDeadLetter: group.holdsOrder ? 'hold' : 'continue',
     isPaused: group.isPaused === true,
     isPartlyPaused: group.isPartlyPaused === true,
     deadLetterCount: String(deadLetters?.messageCount ?? 0),

@@ -1,4 +1,5 @@
 /** `group list` and `group describe`: lag and members, as text and as JSON. */
+
 import {
   type GroupDetails,
   isRetryTopic,
@@ -31,6 +32,7 @@ import {
   policyLines,
   queueObject,
 } from './group-policy-output.ts';
+import { holdLines, holdsObject } from './holds-output.ts';
 
 export interface ListedGroup {
   readonly description: GroupDescription;
@@ -105,6 +107,7 @@ export function groupStateText(
       ...(suspectCount === 0 ? [] : field('suspects', suspectsText(suspectCount))),
       ...policyLines(consumerGroup, paint),
     ],
+    holdLines(consumerGroup, columns, paint),
     queueTable(consumerGroup, details, columns, paint),
     ...members.map((member) => [
       `member ${paint(printable(member.clientId), 'bold')}${member.isConnected ? '' : ', not connected'}`,
@@ -211,6 +214,7 @@ export function groupStateJson(consumerGroup: GroupDescription, details: GroupDe
       lagMs: oldest?.ageMs ?? 0,
       inFlightCount: sum(consumerGroup, 'inFlightCount'),
       suspectCount: sum(consumerGroup, 'suspectCount'),
+      ...holdsObject(consumerGroup),
       oldest:
         oldest === undefined
           ? null

@@ -126,7 +126,14 @@ function addListCommand(groupCommand: Command, run: Run): void {
 async function change(
   invocation: Invocation,
   consumerGroup: string,
-  { attempts: maxAttempts, backoff, deadLetterTopic, liteModel, dryRun }: PolicyOptions,
+  {
+    attempts: maxAttempts,
+    backoff,
+    deadLetterTopic,
+    liteModel,
+    onDeadLetter,
+    dryRun,
+  }: PolicyOptions,
   mayCreate: boolean,
 ): Promise<CliExit> {
   const { signal, output, paint } = invocation;
@@ -135,11 +142,12 @@ async function change(
     ...backoff,
     ...(deadLetterTopic === undefined ? {} : { deadLetterTopic }),
     ...(liteModel === undefined ? {} : liteChoicesOf(liteModel)),
+    ...(onDeadLetter && { holdsOrder: onDeadLetter === 'hold' }),
   };
   if (!mayCreate && Object.keys(policy).length === 0) {
     throw usageError(
       'There is nothing to set',
-      'give --attempts, --backoff, --dead-letter-topic or --lite-model',
+      'give --attempts, --backoff, --dead-letter-topic, --on-dead-letter or --lite-model',
     );
   }
   const request = { group: consumerGroup, mayCreate, ...policy, ...(dryRun && { dryRun }) };

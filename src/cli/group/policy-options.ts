@@ -11,7 +11,10 @@ export interface PolicyOptions {
   readonly backoff?: DelayFields;
   readonly deadLetterTopic?: string;
   readonly liteModel?: LiteModel;
+  readonly onDeadLetter?: (typeof ON_DEAD_LETTER)[number];
 }
+
+export const ON_DEAD_LETTER = ['continue', 'hold'] as const;
 
 export const LITE_MODELS = ['shared', 'exclusive', 'wildcard'] as const;
 type LiteModel = (typeof LITE_MODELS)[number];
@@ -38,6 +41,12 @@ export function withPolicy(command: Command): Command {
       parseDelays,
     )
     .option('--dead-letter-topic <topic>', 'where its dead letters go (default: %DLQ%<group>)')
+    .addOption(
+      new Option(
+        '--on-dead-letter <action>',
+        'whether later messages of its message group continue, or wait until it is replayed and consumed, or discarded',
+      ).choices(ON_DEAD_LETTER),
+    )
     .option('--dry-run', 'check and print the result, and change nothing')
     .addOption(
       new Option(
@@ -95,4 +104,5 @@ Examples:
   mq-raft group set billing --attempts 5
   mq-raft group set billing --backoff 30s --dead-letter-topic failed
   mq-raft group set billing --backoff 15s,15s,3m,1h
+  mq-raft group set billing --on-dead-letter hold
   mq-raft group set billing --backoff default`;

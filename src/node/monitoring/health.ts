@@ -146,7 +146,14 @@ export function healthText(
 export interface NodeView extends Pick<Replica, 'awaitsMigration' | 'leadership' | 'onRoleChange'> {
   readonly state: Pick<
     DerivedState,
-    'topic' | 'group' | 'topicCount' | 'groupCount' | 'groups' | 'keyedTopics' | 'featureLevel'
+    | 'topic'
+    | 'group'
+    | 'topicCount'
+    | 'groupCount'
+    | 'groups'
+    | 'keyedTopics'
+    | 'letterHoldCounts'
+    | 'featureLevel'
   > & {
     readonly admin: Pick<DerivedState['admin'], 'paused'>;
     readonly holds: Pick<HoldsView, 'total' | 'earliestMs'>;

@@ -338,6 +338,7 @@ export class NodeMetrics {
       topicCount: state.topicCount(),
       consumerGroupCount: state.groupCount(),
       pausedGroups: state.groups().flatMap(({ group, isPaused }) => (isPaused ? group : [])),
+      holds: state.letterHoldCounts(),
       keyed: state.keyedTopics(),
       openTransactionCount: transactionCounts(this.#replica).openCount,
       delayedCount: state.holds.total(HOLD_KIND.delivery),

@@ -17,6 +17,11 @@ export interface TrafficSources {
   readonly topicCount: number;
   readonly consumerGroupCount: number;
   readonly pausedGroups: readonly string[];
+  readonly holds: readonly {
+    readonly group: string;
+    readonly topic: string;
+    readonly count: number;
+  }[];
   /** The topics that have a period for once keys. */
   readonly keyed: readonly (KeyRepeats & { readonly topic: string })[];
   /** Wall clock. */
@@ -53,7 +58,7 @@ export function writeTraffic(
     sources.openTransactionCount,
   );
   gauge('rocketmq_timing_messages', 'Delayed messages that are not yet due.', sources.delayedCount);
-  const { keyed, pausedGroups } = sources;
+  const { holds, keyed, pausedGroups } = sources;
   writeRepeats(text, keyed, seriesMax);
   text.gauge(
     'mqraft_consumer_group_paused',
@@ -62,7 +67,16 @@ export function writeTraffic(
       .slice(0, seriesMax)
       .map((name) => ({ labels: { consumer_group: name }, value: 1 })),
   );
+  text.gauge(
+    'mqraft_message_groups_held',
+    'At the leader: message groups that wait for a dead letter, counted up to 1,000.',
+    holds.slice(0, seriesMax).map(({ count, group, topic }) => ({
+      labels: { consumer_group: group, topic },
+      value: count,
+    })),
+  );
   const seriesCounts = [
+    holds.length,
     sources.traffic.topics().size,
     sources.lags.length,
     pausedGroups.length,

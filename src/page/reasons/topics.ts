@@ -31,6 +31,8 @@ export const topicsZh: Readonly<Record<keyof typeof TOPICS, string>> = {
     '主题“{topic}”不允许读取。允许读取：mq-raft topic set {topic} --permission read+write',
   topicStillNamed:
     '消费者组“{group}”的消费者 {clientId} 仍订阅着主题“{topic}”。请先停止它或修改其订阅。',
+  holdsNeedReceivers:
+    '消费者组“{group}”的死信无法为拉取型消费者（如经典顺序消费者）阻塞后续消息，因为它们已提前拉取。请改用 gRPC Push、Simple 或 POP 消费者，或执行：mq-raft group set {group} --on-dead-letter continue',
   groupPaused: '消费者组“{group}”已暂停。恢复消费：mq-raft group resume {group}',
   noSuchGroup:
     '消费者组“{group}”不存在。首次拉取时会自动创建，也可以执行：mq-raft group create {group}',

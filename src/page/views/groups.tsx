@@ -25,6 +25,7 @@ import { Attention } from './attention.tsx';
 import { ClientsOf } from './clients.tsx';
 import { Finder } from './finder.tsx';
 import { GroupTable, LagNote, LetterCount, PauseMark } from './group-table.tsx';
+import { Holds } from './holds.tsx';
 import { LastHour, useHistory } from './last-hour.tsx';
 import { Oldest } from './oldest.tsx';
 import { ResetOffset, Unsubscribe } from './position-changes.tsx';
@@ -144,6 +145,7 @@ function GroupDetails({ view }: { readonly view: GroupView }): VNode {
         </p>
       )}
       <Attention subject={subject} />
+      <Holds group={consumerGroup} />
       <GroupFacts queues={queues} view={view} />
       <Oldest group={consumerGroup.group} />
       <LastHour live={history} rates={['delivered']} />
@@ -194,6 +196,9 @@ function GroupFacts({
         [groupWords.attempts, countText(maxAttempts, words)],
         [groupWords.backoff, backoffText(view, words)],
         [groupWords.deadTo, <Foreign key="dead" text={deadLetterTopic ?? ''} />],
+        ...(view.group.holdsOrder
+          ? [[words.letters.order, words.letters.holdsOrder] as const]
+          : []),
       ]}
     />
   );

@@ -7,7 +7,7 @@ import type { LetterPage, LetterView } from '../api.ts';
 import { useAnswer } from '../ask.ts';
 import { countText, newId } from '../format.ts';
 import { useWords } from '../language.ts';
-import { Answered, Empty, Foreign, NameLink, Pager, Table, Time } from '../parts.tsx';
+import { Answered, Empty, Foreign, Mark, NameLink, Pager, Table, Time } from '../parts.tsx';
 import { linkTo, type Place, stayWith } from '../place.ts';
 import type { Words } from '../words.ts';
 import { SharedLetters } from './group-table.tsx';
@@ -103,7 +103,7 @@ function Page({ group: consumerGroup, page, place }: PageProps): VNode {
   const [ticked, setChosen] = useState<ReadonlySet<string>>(new Set());
   const { before, brokerGroup, brokerGroups, letters } = page;
   // Only what the operator can see is replayed. Newer letters may have pushed others off the page.
-  const open = letters.filter(({ replayedAtMs }) => replayedAtMs === null).map(keyOf);
+  const open = letters.filter(isOpen).map(keyOf);
   const chosen = new Set(open.filter((key) => ticked.has(key)));
   const goEarlier = (): void => stayWith(place, { before: String(before) });
   // Other consumer groups have filled this part of a shared topic.
@@ -158,6 +158,10 @@ function Page({ group: consumerGroup, page, place }: PageProps): VNode {
   );
 }
 
+function isOpen({ isHolding, replayedAtMs }: LetterView): boolean {
+  return replayedAtMs === null || isHolding;
+}
+
 function keyOf({ brokerGroup, letterOffset }: LetterView): string {
   return `${brokerGroup}:${letterOffset}`;
 }
@@ -171,6 +175,17 @@ function offsetsByGroup(keys: ReadonlySet<string>): ReadonlyMap<string, number[]
     );
   }
   return byGroup;
+}
+
+interface Run {
+  readonly runId: string;
+  readonly keys: ReadonlySet<string>;
+  readonly isDiscard: boolean;
+}
+
+interface Done {
+  readonly outcomes: readonly ReplayOutcome[];
+  readonly isDiscard: boolean;
 }
 
 /** Keeps the run id until an answer arrives, so that a retry replays nothing twice. */
@@ -188,51 +203,45 @@ function Replay({
 }): VNode {
   const { letters: words } = useWords();
   const act = useAct();
-  const [run, setRun] = useState<{ readonly runId: string; readonly keys: typeof chosen } | null>(
-    null,
-  );
-  const [outcomes, setOutcomes] = useState<readonly ReplayOutcome[] | null>(null);
-  const replay = async ({ keys, runId }: NonNullable<typeof run>): Promise<void> => {
+  const [run, setRun] = useState<Run | null>(null);
+  const [done, setDone] = useState<Done | null>(null);
+  const replay = async ({ keys, ...how }: Run): Promise<void> => {
     const all: ReplayOutcome[] = [];
     for (const [brokerGroup, offsets] of offsetsByGroup(keys)) {
-      const answer = await act.make('replay', {
-        group: consumerGroup,
-        brokerGroup,
-        offsets,
-        runId,
-      });
+      const order = { group: consumerGroup, brokerGroup, offsets, ...how };
+      const answer = await act.make('replay', order);
       if (answer === null) return;
       all.push(...answer.outcomes);
     }
-    setOutcomes(all);
+    setDone({ outcomes: all, isDiscard: how.isDiscard });
     onChoose(new Set());
     setRun(null);
   };
+  const begin = (isDiscard: boolean) => () => setRun({ runId: newId(), keys: chosen, isDiscard });
   return (
     <>
-      {outcomes !== null && <Outcomes outcomes={outcomes} />}
+      {done !== null && <Outcomes {...done} />}
       <div class="buttons start">
         <button type="button" disabled={open.length === 0} onClick={() => onChoose(new Set(open))}>
           {words.selectAll}
         </button>
-        <button
-          type="button"
-          class="primary"
-          disabled={chosen.size === 0}
-          onClick={() => setRun({ runId: newId(), keys: chosen })}
-        >
+        <button type="button" class="primary" disabled={chosen.size === 0} onClick={begin(false)}>
           {words.replay(chosen.size)}
+        </button>
+        <button type="button" disabled={chosen.size === 0} onClick={begin(true)}>
+          {words.discard(chosen.size)}
         </button>
       </div>
       {run !== null && (
         <Confirmation
-          title={words.replay(run.keys.size)}
+          title={words[run.isDiscard ? 'discard' : 'replay'](run.keys.size)}
           act={act}
-          run={words.run}
+          run={run.isDiscard ? words.runDiscard : words.run}
+          isDanger={run.isDiscard}
           onRun={() => void replay(run)}
           onClose={() => setRun(null)}
         >
-          <p>{words.plan(run.keys.size, consumerGroup)}</p>
+          <p>{run.isDiscard ? words.discardPlan : words.plan(run.keys.size, consumerGroup)}</p>
         </Confirmation>
       )}
     </>
@@ -270,12 +279,14 @@ function GroupChoice({
   );
 }
 
-function Outcomes({ outcomes }: { readonly outcomes: readonly ReplayOutcome[] }): VNode {
+function Outcomes({ isDiscard, outcomes }: Done): VNode {
   const { letters } = useWords();
   const kinds = [...new Set(outcomes)];
   const isWhole = kinds.every((kind) => kind !== 'gone' && kind !== 'originalGone');
   const texts = kinds.map((kind) =>
-    letters.outcomes[kind](outcomes.filter((each) => each === kind).length),
+    (isDiscard && kind === 'replayed' ? letters.discardedCount : letters.outcomes[kind])(
+      outcomes.filter((each) => each === kind).length,
+    ),
   );
   return (
     <p class={`notice ${isWhole ? 'good' : 'warn'}`} role="status">
@@ -304,7 +315,7 @@ function Letter({
           <input
             type="checkbox"
             checked={isChosen}
-            disabled={replayedAtMs !== null}
+            disabled={!isOpen(letter)}
             aria-label={words.letters.select(name)}
             onChange={onToggle}
           />
@@ -324,9 +335,11 @@ function Letter({
         {replayedAtMs !== null && (
           <span class="good-text">
             {' '}
-            {words.letters.replayed}: <Time atMs={replayedAtMs} />
+            {letter.isDiscarded ? words.letters.discarded : words.letters.replayed}:{' '}
+            <Time atMs={replayedAtMs} />
           </span>
-        )}
+        )}{' '}
+        {letter.isHolding && <Mark tone="warn" text={words.letters.holding} />}
       </p>
       <Body body={body} isCompact />
     </article>

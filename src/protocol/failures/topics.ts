@@ -65,6 +65,10 @@ export const TOPICS = {
     'forbidden',
     'Consumer {clientId} of consumer group "{group}" still subscribes to topic "{topic}". Stop it or change its subscription first.',
   ],
+  holdsNeedReceivers: [
+    'forbidden',
+    'Dead letters of consumer group "{group}" cannot hold later messages back from consumers that pull, such as classic orderly ones, because those have fetched them already. Use gRPC push, simple or POP consumers, or: mq-raft group set {group} --on-dead-letter continue',
+  ],
   groupPaused: [
     'forbidden',
     'Consumer group "{group}" is paused. Resume it with: mq-raft group resume {group}',

@@ -53,6 +53,8 @@ const groupSettings = {
   delaysMs: field(8, optional(u32List)),
   /** Absent unless true. */
   isWildcard: field(9, optional(flag)),
+  /** Absent unless true. */
+  holdsOrder: field(10, optional(flag)),
 };
 
 const userSettings = {

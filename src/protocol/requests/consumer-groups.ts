@@ -15,7 +15,8 @@ import {
   type ValueOf,
 } from '../wire/record-fields.ts';
 import { actorOfRequest } from './account.ts';
-import { optional, optionSince, orNull } from './call-fields.ts';
+import { optional, optionSince, orNull, word } from './call-fields.ts';
+import { DEATH_REASONS } from './dead-letters.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
 import { confirmedPlan } from './discards.ts';
 import { fixedRow, mergeGroupRows, withOwners } from './fixed-queues.ts';
@@ -27,6 +28,20 @@ const deadLetterCounts = {
   messageCount: field(1, u64),
   replayedCount: field(2, u64),
   lastAtMs: field(3, u64),
+};
+
+/** A dead letter that holds later messages. */
+const hold = {
+  /** Where the original is. */
+  topic: field(1, text),
+  queueId: field(2, u32),
+  queueOffset: field(3, queueOffset),
+  /** Or the lite topic. null: the message has neither, and consumers in queue order wait for it. */
+  messageGroup: field(4, orNull(text)),
+  letterOffset: field(5, queueOffset),
+  sinceMs: field(6, u64),
+  attempts: field(7, u32),
+  reason: field(8, word(DEATH_REASONS, 'expired')),
 };
 
 export const group = {
@@ -71,6 +86,11 @@ export const group = {
   isWildcard: field(15, optional(flag)),
   /** With `queues`: the group has a filter, so their lags are upper bounds. */
   isFiltered: field(21, optional(flag)),
+  /** A dead letter holds its message group. */
+  holdsOrder: field(22, optional(flag)),
+  /** With `queues`, if there are holds: their number, and the oldest of each broker group. */
+  holdCount: field(23, optional(u32)),
+  holds: field(24, optional(list(hold))),
 };
 
 export const groupPut = defineRequest('groupPut', 19, {
@@ -115,6 +135,7 @@ export const groupChange = defineRequest('groupChange', 43, {
     /** Only beside the two delays, which without it remove the group's list. */
     delaysMs: field(10, optional(u32List), { since: LEVEL_OF.groupOptions }),
     isWildcard: field(11, optionSince(LEVEL_OF.groupOptions, flag)),
+    holdsOrder: field(12, optionSince(LEVEL_OF.letterHolds, flag)),
     isForThisGroup,
   },
   answer: answer('groupChanged', 43, {
@@ -178,10 +199,12 @@ function mergeGroups(a: GroupDescription, b: GroupDescription): GroupDescription
     replayedCount: sum(({ replayedCount }) => replayedCount),
     lastAtMs: Math.max(0, ...letters.map(({ lastAtMs }) => lastAtMs)),
   };
+  const holdCount = (a.holdCount ?? 0) + (b.holdCount ?? 0);
   return {
     ...a,
     queues: mergeGroupRows([...a.queues, ...b.queues]),
     deadLetters: letters.length === 0 ? null : deadLetters,
+    ...(holdCount > 0 && { holdCount, holds: [...(a.holds ?? []), ...(b.holds ?? [])] }),
     ...(b.isFiltered && { isFiltered: true }),
     ...(b.isPaused && { isPaused: true }),
     ...((b.isPartlyPaused || a.isPaused !== b.isPaused) && { isPartlyPaused: true }),
@@ -189,7 +212,9 @@ function mergeGroups(a: GroupDescription, b: GroupDescription): GroupDescription
 }
 
 function locateGroup<A extends { readonly group: GroupDescription }>(part: A, mark: Mark): A {
-  return { ...part, group: { ...part.group, queues: withOwners(mark(part.group.queues)) } };
+  const { holds, queues } = part.group;
+  const located = { queues: withOwners(mark(queues)), ...(holds && { holds: mark(holds) }) };
+  return { ...part, group: { ...part.group, ...located } };
 }
 
 export type GroupChangeRequest = RequestOf<typeof groupChange>;

@@ -1,4 +1,5 @@
-/** Listing and replaying dead letters. */
+/** Listing, replaying and discarding dead letters. */
+import { LEVEL_OF } from '../level-of.ts';
 import { onGroup, onTopic } from '../security/access.ts';
 import {
   field,
@@ -46,7 +47,11 @@ const deadLetter = {
   diedAtMs: field(61, u64),
   /** null for a letter written by version 0.1.0, which recorded only the topic. */
   death: field(62, orNull(message(death))),
+  /** Also set by a discard. */
   replayedAtMs: field(63, orNull(u64)),
+  isDiscarded: field(64, optional(flag)),
+  /** Later messages wait for this letter. */
+  isHolding: field(65, optional(flag)),
 };
 export type DeadLetter = ValueOf<typeof deadLetter>;
 
@@ -97,6 +102,8 @@ export const deadLetterReplay = defineRequest('deadLetterReplay', 41, {
     isRepeated: field(4, flag),
     /** Identifies one run of the command, so that a repeated request replays nothing twice. */
     runId: field(5, text),
+    /** Nothing is delivered: the letters count as replayed, and their holds end. */
+    isDiscard: field(6, optional(flag), { since: LEVEL_OF.letterHolds }),
   },
   answer: answer('deadLettersReplayed', 41, {
     outcomes: field(1, listOf(word(REPLAY_OUTCOMES))),

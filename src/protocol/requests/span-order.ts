@@ -63,6 +63,8 @@ const spanState = {
   resetId: field(9, u64),
   resetEpoch: field(10, u32),
   resetTo: field(12, u64),
+  /** The consumer group has passed the whole span, and only messages with these order keys are unfinished. */
+  openKeys: field(13, optional(u32List)),
   pulling: field(20, optional(message(pulling))),
 };
 

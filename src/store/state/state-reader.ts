@@ -12,6 +12,7 @@ import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { incarnationOf } from '../../raft/incarnation.ts';
 import { type KeyRepeats, keyRepeatsOf } from './features/account/key-repeats.ts';
 import type { PullingView } from './features/consumers/pulling-view.ts';
+import { countHolds } from './features/dead-letters/letter-holds.ts';
 import { Forks } from './features/forks/forks.ts';
 import { ShownQueue } from './features/forks/shown-queue.ts';
 import type { HoldsView } from './features/holds/holds-view.ts';
@@ -188,6 +189,10 @@ export abstract class StateReader {
       .all()
       .filter(({ number }) => topicSetting(tables, number, 'onceMs') > 0)
       .map(({ config: { topic }, number }) => ({ topic, ...keyRepeatsOf(tables, number) }));
+  }
+
+  letterHoldCounts(): ReturnType<typeof countHolds> {
+    return countHolds(this.tables);
   }
 
   topicCount(): number {

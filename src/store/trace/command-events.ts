@@ -228,6 +228,6 @@ type NotAboutQueued = Listed<`
   standbyMarksPut subscriptionPut strandedPut termRunsPut topicDelete topicExpiryPut topicKeepPut topicLeave
   topicMaxRetentionPut topicMoveEnd topicMovePut topicPut topicRetentionPut topicTypesPut userDelete userPut
   userSecretPut userSecretReseal userSecretRotate
-  countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut
+  letterEnd countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut
   messagesCarry queueThin filtersPut broadcastOffsetsPut broadcastersForget
 `>;

@@ -11,6 +11,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     AUTO_RENEW.renewalsPerProposalMax CONSUME_LIMITS.scannedUnitsMax CONSUME_LIMITS.untypedPauseMs
     DEAD_LETTERS.readPerPageMax STOPPED.lookAheadMax STOPPED.loopsMax STOPPED.waitMsMax SUSPECTS.claimMs SUSPECTS.doubtsMax SUSPECTS.recessMs SUSPECTS.recheckMs SUSPECTS.rememberedMax SUSPECTS.timeSliceMs
     EXPANDING.answerMsMax FOUND.ownerMs FOUND.roundsMax FOUND.sameQuestionsMax GATEWAY_LIMITS.callMsMax LITE_LIMITS.clientsKnownMax
+    LETTER_HOLDS.sweptMax
     LITE_LIMITS.lookedAtPerSweepMax LITE_LIMITS.movesPerEntryMax LITE_LIMITS.numbersLeftMin
     METADATA_LIMITS.sizeSamplesMax METADATA_LIMITS.sliceMsMax PULL_LIMITS.rememberedMax
     PULL_LIMITS.newGroupsPerReportMax PULL_LIMITS.recheckMs PULL_LIMITS.rewindsAtOnce PULL_LIMITS.reportSilenceMsMax SUBSCRIPTIONS.pollGapMsMax TRAFFIC.flowsMax

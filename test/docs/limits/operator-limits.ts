@@ -1,5 +1,6 @@
 /** The limits that operators meet. */
 
+import { DELAYED_LIST } from '../../../src/protocol/requests/delayed.ts';
 import { PROBLEM_LENGTH_MAX, PROBLEMS_SHOWN_MAX } from '../../../src/base/excerpt.ts';
 import {
   SMALL_FILE_SIZE_BYTES_MAX,
@@ -239,6 +240,9 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         count(DEAD_LETTERS.countedReplaysMax),
         'the others count as not replayed',
       ],
+      ['Held message groups that `group describe` names, in each broker group', count(LETTER_HOLDS.describedMax), 'the rest is counted'],
+      ['Unfinished message groups or messages in flight before the move of a held queue', count(LETTER_HOLDS.openKeysMax), 'all its ordered messages wait'],
+      ['Delayed messages in a list', count(DELAYED_LIST.countMax), 'the latest are left out'],
       ['Transactions in a list', count(transaction.TRANSACTIONS.listedMax), 'the rest is left out'],
       ['Message traces at once', count(TRACE.concurrentMax), 'busy'],
       ['Retries and dead letters in one trace', count(TRACE.copiesMax), 'the oldest are left out'],

@@ -196,3 +196,13 @@ export const STEPS = {
 
 /** Clients that the leader remembers: more than a gRPC port can register. */
 export const CLIENTS_MAX = 200_000;
+
+/** Dead letters that hold their message group. */
+export const LETTER_HOLDS = {
+  describedMax: 20,
+  /** The search for holds whose letter is gone. */
+  sweepPeriodMs: 2_000,
+  sweptMax: 256,
+  /** With more unfinished message groups in an earlier span, all ordered messages of the queue wait for it. */
+  openKeysMax: 1_000,
+} as const;

@@ -169,6 +169,6 @@ type WithoutHold = Listed<`
   spanRelease spanReset standbyMarksPut subscriptionPut strandedPut termRunsPut topicDelete topicExpiryPut topicKeepPut
   topicLeave topicMaxRetentionPut topicMoveEnd topicMovePut topicPurge topicPut topicRetentionPut
   topicTypesPut userDelete userPut userSecretPut userSecretReseal userSecretRotate
-  countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut
+  letterEnd countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut overridesPut staleFilePut
   messagesCarry queueThin filtersPut broadcastOffsetsPut broadcastersForget
 `>;

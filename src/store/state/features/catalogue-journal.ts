@@ -134,7 +134,7 @@ type OutsideCatalogue = Listed<`
   changeInvisible checkpoint checkpointClaim dayRulesPut deadLetterCopied deliver epochEnter exportAdvance
   floorRaise groupLeave groupUse historyPut hold holdEnd holdMove holdOutbound holdPark holdPostpone idCheck
   importAdvance inboundAdvance keepDefaultPut liteBegin liteForget liteMove liteSubscribe nameInherit
-  offsetSave orderBegin originalNote popModePut priorityBegin pullSwitch queueAdopt queueLock queueReset
+  offsetSave orderBegin originalNote letterEnd popModePut priorityBegin pullSwitch queueAdopt queueLock queueReset
   queueSeal readerPut redeliver resendAdvance retirementPut sentBack spanRelease spanReset standbyMarksPut
   subscriptionPut strandedPut termRunsPut topicLeave topicMoveEnd topicMovePut topicPurge
   countsPut liteReaderPut lossesMend repeatsAdd lossPut reservationPut staleFilePut

@@ -38,6 +38,7 @@ import { broadcastRewind } from './consumers/restore-points.ts';
 import { staleFilePut } from './consumers/stale-files.ts';
 import { subscriptionPut } from './consumers/subscribed-topics.ts';
 import { deadLetterCopied, redeliver } from './dead-letters/commands.ts';
+import { letterEnd } from './dead-letters/letter-holds.ts';
 import type { CommandDeclaration } from './define-command.ts';
 import { exportAdvance } from './exports/export-progress.ts';
 import { FEATURE_LEVEL_MAX } from './feature-levels.ts';
@@ -138,6 +139,7 @@ const DECLARATIONS = [
   topicKeepPut,
   keepDefaultPut,
   originalNote,
+  letterEnd,
   messagesCarry,
   queueThin,
   quotaPut,

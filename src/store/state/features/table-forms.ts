@@ -20,7 +20,12 @@ import { subscribedTopics } from '../tables/consumers/subscriber-table.ts';
 import { waitingMessages } from '../tables/consumers/waiting-messages.ts';
 import type { TableForm } from '../tables/define-table.ts';
 import { TableSet } from '../tables/define-table.ts';
-import { groupOptions, groupPolicies, pausedGroups } from '../tables/groups/group-table.ts';
+import {
+  groupOptions,
+  groupPolicies,
+  holdingGroups,
+  pausedGroups,
+} from '../tables/groups/group-table.ts';
 import { heldMessages, holdCounts, holdsByTime, movedHolds } from '../tables/holds/hold-forms.ts';
 import {
   liteClients,
@@ -51,6 +56,7 @@ import { queueLocks } from './consumers/queue-locks.ts';
 import { queueResets } from './consumers/queue-resets.ts';
 import { restorePoints } from './consumers/restore-points.ts';
 import { staleFiles } from './consumers/stale-files.ts';
+import { letterHolds } from './dead-letters/letter-holds.ts';
 import { letterRuns } from './dead-letters/letter-runs.ts';
 import { replays } from './dead-letters/replay-table.ts';
 import { exportProgress } from './exports/export-progress.ts';
@@ -306,6 +312,8 @@ export const TABLE_FORMS: readonly TableForm[] = [
   maxRetentions,
   keepingTopics,
   deadOriginals,
+  holdingGroups,
+  letterHolds,
   quotaRows,
   settingRows,
   importProgress,

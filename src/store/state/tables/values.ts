@@ -51,6 +51,8 @@ export interface GroupConfig {
   readonly isPaused?: true;
   /** The group's lite consumers get all lite topics. Absent unless true. */
   readonly isWildcard?: true;
+  /** A dead letter holds its message group. */
+  readonly holdsOrder?: true;
 }
 
 /** The record of a consumer group that nobody is known to have configured. */

@@ -50,6 +50,7 @@ const replay = z.object({
   brokerGroup: z.string(),
   offsets: z.array(offset).min(1).max(REPLAYED_MAX),
   runId: z.string().min(1).max(64),
+  isDiscard: z.boolean().exactOptional(),
 });
 
 const resetIntent = z.object({
@@ -138,11 +139,14 @@ export function changeHandlers(sources: PageSources): Readonly<Record<keyof Chan
       const options = { ...how, allow, dryRun, ifPlan };
       return administer(brokerGroup, request, { timeoutMs, change: options });
     }),
-    replay: change<'replay', typeof replay>(replay, async ({ brokerGroup, ...order }) => {
-      const rest = { copyTo: null, isRepeated: false };
-      const request = { kind: 'deadLetterReplay', ...order, ...rest } as const;
-      return { outcomes: (await cluster.ask(brokerGroup, request, timeoutMs)).outcomes };
-    }),
+    replay: change<'replay', typeof replay>(
+      replay,
+      async ({ brokerGroup, isDiscard, ...order }) => {
+        const rest = { copyTo: null, isRepeated: false, ...(isDiscard && { isDiscard }) };
+        const request = { kind: 'deadLetterReplay', ...order, ...rest } as const;
+        return { outcomes: (await cluster.ask(brokerGroup, request, timeoutMs)).outcomes };
+      },
+    ),
     planReset: change<'planReset', typeof resetIntent>(resetIntent, async (intent) => {
       const question = resetQuestion({ ...intent, queueId: null });
       const { answer, silent } = await cluster.askAll(question, API_LIMITS.listMs);

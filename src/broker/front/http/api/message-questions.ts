@@ -259,5 +259,6 @@ async function lettersOfAll(
 async function letterView(sources: PageSources, letter: DeadLetter) {
   const { death, diedAtMs, keys, letterOffset, messageId, replayedAtMs, tag, topic } = letter;
   const facts = { death, diedAtMs, keys, letterOffset, messageId, replayedAtMs, tag, topic };
-  return { ...facts, body: await bodyView(sources, letter) };
+  const { isDiscarded = false, isHolding = false } = letter;
+  return { ...facts, isDiscarded, isHolding, body: await bodyView(sources, letter) };
 }

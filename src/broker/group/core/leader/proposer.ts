@@ -23,6 +23,7 @@ export type { EncodedRecord };
 
 const REWINDS = new Set<Command['kind']>([
   'redeliver',
+  'letterEnd',
   'queueReset',
   'spanReset',
   'subscriptionPut',

@@ -1,6 +1,6 @@
 /**
  * Moves a message that a consumer group cannot consume to its dead-letter topic. One entry holds the copy and the
- * acknowledgement, so the message is in exactly one of the two places.
+ * acknowledgement, so the message is in exactly one of the two places, unless the letter holds it (ADR-43).
  *
  * Apply cannot refuse the copy, so the message is locked and checked again before the move.
  */
@@ -25,6 +25,7 @@ import { commandRecord } from '../../core/leader/proposer.ts';
 import { roughSizeOf } from '../../core/leader/record-batch.ts';
 import { type DeliveryName, deliveryOf, hasSuccessor } from '../../core/messages/in-flight.ts';
 import { readMessage } from '../../core/messages/message-reader.ts';
+import { mustHold } from './holding-letters.ts';
 
 export interface ExpiredDelivery {
   readonly group: GroupConfig;
@@ -145,6 +146,7 @@ export class DeadLetterMover {
           deliveries: [{ queueId, queueOffset, deliveryId }],
           atMs: time.nowMs(),
           isDead: true,
+          ...(mustHold(replica.state, name) && { holdingLetterIn: target }),
         }),
         commandRecord(note),
       ],

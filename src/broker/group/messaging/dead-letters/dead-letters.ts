@@ -1,5 +1,5 @@
 /**
- * Lists and replays dead letters for operators.
+ * Lists, replays and discards dead letters for operators.
  *
  * A replay redelivers the original message from its own queue: it keeps its id and position, no other consumer group
  * sees it, and nothing is stored twice. Pull consumers never return to an offset that they have passed, so they get a
@@ -21,6 +21,7 @@ import {
   storedMessageOf,
 } from '../../../../protocol/message-contents.ts';
 import type { GroupConfig, QueueUnit } from '../../../../store/state/derived-state.ts';
+import { DISCARDED } from '../../../../store/state/features/dead-letters/letter-holds.ts';
 import { replays } from '../../../../store/state/features/dead-letters/replay-table.ts';
 import { brokerGroups } from '../../../../store/state/features/placement/broker-groups.ts';
 import type {
@@ -66,6 +67,7 @@ import {
 import { checkOldMessage, type PutBack } from '../put-back/put-back.ts';
 import { type MarkedCopy, requireTopic, storeCopy } from '../put-back/store-copy.ts';
 import { StoringGroups } from '../put-back/storing-group.ts';
+import { holds } from './holding-letters.ts';
 import { ReplayBatch } from './replay-batch.ts';
 
 /** Dead letters are stored in the first queue of their topic. */
@@ -177,9 +179,16 @@ export class DeadLetters {
     if (letter === null) return 'gone';
     const before = this.#replayOf(topic, offset);
     if (before?.runId === order.runId) return 'replayed';
-    if (before !== null && !order.isRepeated) return 'before';
+    // A copy in another topic has left the hold as it was.
+    const isHolding = holds(state, letter);
+    const isOpen = before === null || (isHolding && order.copyTo === null);
+    if (order.isDiscard) {
+      if (isOpen) this.#discard(letter, order.group, batch);
+      return isOpen ? 'replayed' : 'before';
+    }
+    if (!isOpen && !order.isRepeated) return 'before';
     // A retirement does not wait for a letter that was replayed before, and may already have made its last check.
-    if (before !== null && state.rows(brokerGroups).get({ brokerGroup: groupId })?.isLeaving) {
+    if (!isOpen && state.rows(brokerGroups).get({ brokerGroup: groupId })?.isLeaving) {
       throw brokerError('replayWhileLeaving', { brokerGroup: groupId });
     }
     const note = {
@@ -199,6 +208,18 @@ export class DeadLetters {
     if (copyTo === null) return this.#redeliver(letter, group, run);
     await this.#copy(letter, copyTo, run);
     return 'replayed';
+  }
+
+  #discard({ death, queueOffset, topic }: Letter, group: string, batch: ReplayBatch) {
+    batch.discard({
+      kind: 'letterEnd',
+      deadLetterTopic: topic, letterOffset: queueOffset, group,
+      topic: death?.topic ?? '',
+      queueId: death?.queueId ?? 0,
+      queueOffset: death?.queueOffset ?? QueueOffset(0),
+      atMs: this.#context.time.nowMs(),
+      isDiscarded: true,
+    });
   }
 
   /** Every consumer group of the topic gets the copy. */
@@ -233,7 +254,8 @@ export class DeadLetters {
       original === null && (namesNone || hasOutlivedOriginal(this.#context, letter.message));
     const copy = replayedOf(letter.message, topic, original ?? (isUnnamed ? null : GONE_ORIGINAL));
     // A member may send its own copy to any broker group, even one in which nobody pulls the topic.
-    if (isPulled(topic) || (isUnnamed && isPulled(retryTopicOf(group)))) {
+    const isForPulls = isPulled(topic) || (isUnnamed && isPulled(retryTopicOf(group)));
+    if (isForPulls && !holds(replica.state, letter)) {
       await this.#sendAgain(copy, group, run);
       return 'replayed';
     }
@@ -285,7 +307,9 @@ export class DeadLetters {
     return { topic, unit, queueOffset, message: asItWas(message, death), death };
   }
 
-  #describe({ topic, queueOffset, message, death }: Letter): DeadLetter {
+  #describe(letter: Letter): DeadLetter {
+    const { topic, queueOffset, message, death } = letter;
+    const replay = this.#replayOf(topic, queueOffset);
     return {
       ...contentsOf(message),
       topic: originTopicOf(message),
@@ -295,7 +319,9 @@ export class DeadLetters {
         death === null
           ? null
           : { ...withoutGroup(death), queueOffset: shownOffsetOf(this.#context.state, death) },
-      replayedAtMs: this.#replayOf(topic, queueOffset)?.atMs ?? null,
+      replayedAtMs: replay?.atMs ?? null,
+      ...(replay?.runId === DISCARDED && { isDiscarded: true }),
+      ...(holds(this.#context.state, letter) && { isHolding: true }),
     };
   }
 

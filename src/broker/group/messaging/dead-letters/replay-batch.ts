@@ -5,6 +5,7 @@
 
 import { assert } from '../../../../base/assert.ts';
 import type { Term } from '../../../../base/units.ts';
+import type { Command } from '../../../../store/state/features/commands.ts';
 import type { RedeliverCommand } from '../../../../store/state/features/dead-letters/commands.ts';
 import type { ReplayOutcome } from '../../../common/broker-api.ts';
 import { APPENDS } from '../../../common/limits/produce.ts';
@@ -13,6 +14,8 @@ import { commandRecord } from '../../core/leader/proposer.ts';
 import { roughSizeOf } from '../../core/leader/record-batch.ts';
 import { allEnded } from '../produce/proposed-sends.ts';
 import type { OldMessage, PutBack } from '../put-back/put-back.ts';
+
+type Discard = Extract<Command, { kind: 'letterEnd' }>;
 
 const OUTCOMES = { ok: 'replayed', held: 'held', gone: 'originalGone' } as const;
 
@@ -23,6 +26,7 @@ export class ReplayBatch {
   readonly #context: GroupContext;
   readonly #putBack: PutBack;
   #redeliveries: RedeliverCommand[] = [];
+  readonly #discards: Discard[] = [];
   #copies: OldMessage[] = [];
   #sizeBytes = 0;
 
@@ -34,6 +38,10 @@ export class ReplayBatch {
 
   redeliver(command: RedeliverCommand): void {
     this.#redeliveries.push(command);
+  }
+
+  discard(command: Discard): void {
+    this.#discards.push(command);
   }
 
   /** @param copy for a topic that this broker group stores, and not for a lite topic */
@@ -48,7 +56,15 @@ export class ReplayBatch {
   async commit(): Promise<void> {
     const [redeliveries, copies] = [this.#redeliveries, this.#copies];
     [this.#redeliveries, this.#copies, this.#sizeBytes] = [[], [], 0];
-    await allEnded([this.#redeliver(redeliveries), this.#putBack.storeAll(copies)]);
+    const discarding = this.#discard(this.#discards.splice(0));
+    await allEnded([discarding, this.#redeliver(redeliveries), this.#putBack.storeAll(copies)]);
+  }
+
+  async #discard(commands: readonly Discard[]): Promise<void> {
+    if (commands.length === 0) return;
+    const { proposer, wake } = this.#context;
+    await proposer.propose(this.term, commands.map(commandRecord));
+    for (const { group, topic } of commands) wake(group, topic);
   }
 
   async #redeliver(commands: readonly RedeliverCommand[]): Promise<void> {

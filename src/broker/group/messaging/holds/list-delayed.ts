@@ -1,8 +1,10 @@
 /** Lists the delayed messages of a topic in all broker groups: the next ones, or those with a key or id. */
+
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import { PhysicalOffset } from '../../../../base/units.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { keysOf, messageIdOf } from '../../../../protocol/message/message-record.ts';
 import { nameHandle } from '../../../../protocol/message/named-handle.ts';
 import { onceKeyOf } from '../../../../protocol/message/once-key.ts';
@@ -18,6 +20,7 @@ import { checkTopicName, groupOfRetryTopic } from '../../../common/names.ts';
 import { requireCaller } from '../../../common/slices.ts';
 import { type GroupContext, otherBrokerGroups } from '../../core/context.ts';
 import type { ServeContext } from '../../core/leader/handlers.ts';
+import { FeatureNotYet } from '../../core/leader/proposer.ts';
 import { encodeHoldHandle } from '../../core/messages/hold-handle.ts';
 import { readMessageAt } from '../../core/messages/message-reader.ts';
 import { topicNotFound } from '../../core/metadata/metadata.ts';
@@ -34,6 +37,7 @@ export async function listDelayed(
   asked: DelayedListRequest,
   call: ServeContext,
 ): Promise<Answer> {
+  if (context.state.featureLevel < LEVEL_OF.timers) throw new FeatureNotYet();
   checkTopicName(asked.topic);
   if (groupOfRetryTopic(asked.topic) !== null) throw brokerError('retriesNotRecalled');
   const request = { ...asked, countMax: Math.min(asked.countMax, DELAYED_LIST.countMax) };

@@ -22,6 +22,7 @@ import { isLeft } from '../../../../store/state/tables/consumers/deliveries.ts';
 import type { WaitingMessages } from '../../../../store/state/tables/consumers/waiting-messages.ts';
 import { CONSUME_LIMITS, MEMBER_FILTERS } from '../../../common/limits/consume.ts';
 import type { Claim, Matcher } from '../../core/consume/matcher.ts';
+import { isOrdered, waitsForSpan } from './gate-rules.ts';
 import type { QueueView } from './queue-survey.ts';
 import { heldMaxOf, isRationed, type Redelivery } from './suspects.ts';
 
@@ -61,6 +62,9 @@ export interface DeliveryPlan {
 type PassedOn = Partial<Record<'left' | 'unwanted', { readonly queueOffset: QueueOffset }[]>>;
 
 const FIRST = { attempt: 1, again: null } as const;
+
+/** No opening lists it, so it waits only where all message groups do. */
+const ANY_KEY = -1;
 
 export interface PlanOptions {
   readonly state: DerivedState;
@@ -112,22 +116,6 @@ export function planTrial(views: readonly QueueView[], options: PlanOptions): De
   const planner = new Planner(views.length, options);
   planner.takeSuspects(views, (takenCount) => takenCount === 0);
   return planner.plan();
-}
-
-/** Whether the plan delivers a new ordered message at or after its queue's end. */
-export function passesGate(
-  { picks }: DeliveryPlan,
-  orderedEnds: ReadonlyMap<number, number>,
-  isInQueueOrder: boolean,
-): boolean {
-  return picks.some(({ isNew, queueId, queueOffset, unit }) => {
-    const end = orderedEnds.get(queueId) ?? Infinity;
-    return isNew === true && queueOffset >= end && isOrdered(unit, isInQueueOrder);
-  });
-}
-
-function isOrdered({ orderKey }: QueueUnit, isInQueueOrder: boolean): boolean {
-  return isInQueueOrder || orderKey !== NO_ORDER;
 }
 
 /** Orders the queues by priority, highest first. Usually no queue has a priority. */
@@ -290,7 +278,8 @@ class Planner {
         if (this.#unread.length > this.#options.lookAhead) return;
         while (!this.#isBlocked(view, view.due.length) && view.order.mayTake(orderKey)) {
           const waiting = view.order.waiting(orderKey);
-          if (waiting === null || this.#isUndecided(view, waiting)) break;
+          if (waiting === null || this.#waitsForSpan(view, waiting.firstOffset, orderKey)) break;
+          if (this.#isUndecided(view, waiting)) break;
           if (!this.#takeWaiting(view, waiting)) return;
         }
       }
@@ -379,7 +368,7 @@ class Planner {
         this.#advance(view, Math.min(at, view.end) - view.nextOffset);
         continue;
       }
-      const isGated = view.nextOffset >= view.orderedEnd;
+      const isGated = this.#waitsForSpan(view, view.nextOffset, ANY_KEY);
       if (isGated && isOrdered(unit, this.#options.isInQueueOrder)) return;
       if (this.#hasToWait(view, unit)) {
         this.#hold(view, unit.orderKey);
@@ -423,10 +412,20 @@ class Planner {
     return only === null || orderKey === NO_ORDER || only.has(orderKey);
   }
 
-  #hasToWait({ order }: QueueView, unit: QueueUnit): boolean {
+  #waitsForSpan({ opening, orderedEnd }: QueueView, at: QueueOffset, orderKey: number): boolean {
+    return waitsForSpan(
+      orderedEnd,
+      this.#options.isInQueueOrder ? undefined : opening,
+      at,
+      orderKey,
+    );
+  }
+
+  #hasToWait(view: QueueView, unit: QueueUnit): boolean {
+    const { nextOffset, order } = view;
     const { orderKey } = unit;
     if (orderKey === NO_ORDER) return false;
-    if (!this.#isWanted(unit)) return true;
+    if (!this.#isWanted(unit) || this.#waitsForSpan(view, nextOffset, orderKey)) return true;
     return order.waiting(orderKey) !== null || !order.mayTake(orderKey);
   }
 

@@ -3,6 +3,8 @@
  * all earlier spans, in whichever broker groups they are. While it polls, the leader asks the earlier owners, and records
  * the release in the log.
  *
+ * While dead letters hold an earlier span, the next one opens for all other message groups. That is not recorded: a new leader asks again.
+ *
  * After an offset reset, an earlier owner counts only once it has had that reset too. If it has not, it is sent the
  * reset, so that an interrupted one blocks nobody.
  */
@@ -29,13 +31,7 @@ import { runInBackground } from '../../core/leader/background.ts';
 import { spanReleaseKey, spanResetKey } from '../../core/leader/message-locks.ts';
 import { linksBefore } from '../../core/metadata/span-links.ts';
 import { ConversionGate } from '../pull/conversion-gate.ts';
-
-export interface Closed {
-  /** For each queue, the local offset from which ordered messages have to wait. */
-  readonly ends: ReadonlyMap<number, number>;
-  /** When to look again; null: the polls will be woken. */
-  readonly retryInMs: number | null;
-}
+import type { Closed, Opening } from './gate-rules.ts';
 
 const ALL_OPEN: Closed = { ends: new Map(), retryInMs: null };
 
@@ -51,6 +47,8 @@ interface Inquiry {
   readonly sinceMs: number;
   nextAtMs: number;
   isRunning: boolean;
+  /** What the last inquiry found, and the state in which it began. */
+  found?: { basis: readonly unknown[]; openings: ReadonlyMap<number, Opening> };
 }
 
 interface Round {
@@ -103,15 +101,22 @@ export class OrderGate {
     const nowMs = clock.monotonicMs();
     const inquiry = this.#inquiries.get(key) ?? { sinceMs: nowMs, nextAtMs: 0, isRunning: false };
     this.#inquiries.set(key, inquiry);
-    if (inquiry.isRunning) return { ends, retryInMs: null };
-    if (nowMs < inquiry.nextAtMs) return { ends, retryInMs: inquiry.nextAtMs - nowMs };
+    const { found } = inquiry;
+    const basis = [layout, version, state.group(group)];
+    const openings = found?.basis.every((each, at) => each === basis[at])
+      ? found.openings
+      : undefined;
+    if (inquiry.isRunning) return { ends, openings, retryInMs: null };
+    if (nowMs < inquiry.nextAtMs) return { ends, openings, retryInMs: inquiry.nextAtMs - nowMs };
     inquiry.isRunning = true;
     const lane = { group, topic, topicId: layout.placement.topicId };
     runInBackground(async () => {
       try {
-        const inquire = () => this.#inquire(lane, closed);
+        const next = new Map(openings);
+        const inquire = () => this.#inquire(lane, closed, next);
         if (await locks.withLock(spanReleaseKey(group, topic), inquire))
           this.#inquiries.delete(key);
+        inquiry.found = { basis, openings: next };
       } finally {
         const endMs = clock.monotonicMs();
         const pauseMs = (endMs - inquiry.sinceMs) * LIMITS.pauseShare;
@@ -121,7 +126,7 @@ export class OrderGate {
         this.#context.wake(group, topic);
       }
     });
-    return { ends, retryInMs: null };
+    return { ends, openings, retryInMs: null };
   }
 
   /** Message groups have always been in the home, so only a consumer that reads whole queues in order waits. */
@@ -134,8 +139,12 @@ export class OrderGate {
     return { ends, retryInMs: PULL_LIMITS.heldPauseMs };
   }
 
-  /** @returns whether the inquiry has released a span */
-  async #inquire(lane: Round['lane'], closed: readonly ClosedSpan[]): Promise<boolean> {
+  /** @param openings is brought up to date @returns whether the inquiry has released a span */
+  async #inquire(
+    lane: Round['lane'],
+    closed: readonly ClosedSpan[],
+    openings: Map<number, Opening>,
+  ): Promise<boolean> {
     const { proposer, state } = this.#context;
     const { group, topic } = lane;
     const term = proposer.requireTerm();
@@ -143,9 +152,14 @@ export class OrderGate {
     const asked = identity();
     const queueIds = closed.map(({ queueId }) => queueId);
     const round = this.#roundOf(lane, queueIds);
-    const verdicts = await Promise.all(closed.map((each) => this.#isFree(round, each)));
+    const verdicts = await Promise.all(closed.map((each) => this.#openKeysBefore(round, each)));
+    for (const [at, { queueId, span }] of closed.entries()) {
+      const keys = verdicts[at];
+      if (keys) openings.set(queueId, { end: span.localEnd, keys });
+      else openings.delete(queueId);
+    }
     const queues = closed
-      .filter((_, at) => verdicts[at])
+      .filter((_, at) => verdicts[at]?.size === 0)
       .map(({ queueId, span, release: { resetId } }) => {
         return { queueId, releasedEpoch: span.epoch, resetId };
       });
@@ -181,19 +195,26 @@ export class OrderGate {
     return { lane, statesAt, missedResets: new Map() };
   }
 
-  /** Walks back along the chain, up to a span that was released itself. */
-  async #isFree(round: Round, { queueId, queue, span, release }: ClosedSpan): Promise<boolean> {
+  /**
+   * Walks back along the chain, up to a span that was released itself.
+   * @returns the order keys that are unfinished in earlier spans; null if any may be
+   */
+  async #openKeysBefore(
+    round: Round,
+    { queueId, queue, span, release }: ClosedSpan,
+  ): Promise<ReadonlySet<number> | null> {
+    const keys = new Set<number>();
     const { group, topic } = round.lane;
     // A release may have been withdrawn while the inquiry waited for its lock.
     const now = spanReleaseOf(this.#context.state.tables, group, topic, queueId);
-    if (now.releasedEpoch < release.releasedEpoch) return false;
+    if (now.releasedEpoch < release.releasedEpoch) return null;
     const links = linksBefore(this.#context.state, queue, span.epoch);
-    if (links === null) return false;
+    if (links === null) return null;
     let { releasedEpoch } = release;
     for (const { epoch, brokerGroup } of links) {
       if (epoch < releasedEpoch) break;
       const states = await round.statesAt(brokerGroup);
-      if (states === null) return false;
+      if (states === null) return null;
       const found = states.find((each) => each.queueId === queueId && each.epoch === epoch);
       // A broker group that was restored from a backup may have lost the span.
       if (found === undefined) continue;
@@ -202,11 +223,12 @@ export class OrderGate {
         const { resetId, resetEpoch, resetTo } = release;
         missed.push({ queueId, resetId, resetEpoch, resetTo, isSkipping: false });
         round.missedResets.set(brokerGroup, missed);
-        return false;
+        return null;
       }
-      if (!found.isFinished) return false;
+      if (!found.isFinished && !found.openKeys?.length) return null;
+      for (const key of found.openKeys ?? []) keys.add(key);
       releasedEpoch = Math.max(releasedEpoch, Math.min(found.releasedEpoch, epoch));
     }
-    return true;
+    return keys;
   }
 }

@@ -210,7 +210,7 @@ export class PopDispatcher {
     const group = replica.state.group(this.#options.group);
     if (group === null) throw groupNotFound(this.#options.group);
 
-    const { ends, retryInMs } = this.#options.orderGate.check(group.group, topic.topic);
+    const { ends, openings, retryInMs } = this.#options.orderGate.check(group.group, topic.topic);
     const window = this.#window;
     const { polls, wantedCount } = pass.next(window.isWide ? STEPS.widePollsMax : STEPS.pollsMax);
     const survey = surveyQueues({
@@ -221,6 +221,7 @@ export class PopDispatcher {
       wantedCount,
       startQueue: this.#startQueue,
       orderedEnds: ends,
+      openings,
       nowMs: time.nowMs(),
       isDeadLetterTopic: topic.topic === deadLetterTopicOf(group),
       suspects: this.#options.suspects,

@@ -2,8 +2,9 @@
 
 import { QueueOffset } from '../../../../base/units.ts';
 import type { DerivedState, GroupConfig, InFlight } from '../../../../store/state/derived-state.ts';
-import { MEMBER_FILTERS } from '../../../common/limits/consume.ts';
+import { CONSUME_LIMITS, MEMBER_FILTERS } from '../../../common/limits/consume.ts';
 import { type DueQueue, dueInWindow, type SeenDue, type WindowOptions } from './due-window.ts';
+import type { Closed, Opening } from './gate-rules.ts';
 import { RoundOrder } from './round-order.ts';
 import type { Redelivery, Suspects } from './suspects.ts';
 
@@ -16,6 +17,7 @@ export interface QueueView {
   readonly end: QueueOffset;
   /** From this offset on, ordered messages wait for earlier spans in other broker groups (order-gate.ts). */
   readonly orderedEnd: number;
+  readonly opening?: Opening | undefined;
   /** The expired deliveries in the window (due-window.ts) that have attempts left, ascending; shrinks as polls take them. */
   due: Redelivery[];
   /** More have expired than the window has. */
@@ -48,6 +50,7 @@ export interface SurveyOptions extends WindowOptions {
   readonly state: DerivedState;
   readonly group: GroupConfig;
   readonly orderedEnds: ReadonlyMap<number, number>;
+  readonly openings?: Closed['openings'];
   readonly isDeadLetterTopic: boolean;
   readonly suspects: Pick<Suspects, 'judge'>;
   /** Another decision about the message is in progress. */
@@ -84,7 +87,9 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
     }
     due.sort((a, b) => a.expired.queueOffset - b.expired.queueOffset);
     const nextMs = progress.deliveries.nextDueAfter(nowMs);
-    if (nextMs !== null) nextExpiryMs = Math.min(nextExpiryMs ?? Infinity, nextMs);
+    // The hold of a dead letter ends later than a timer can.
+    const latestMs = nowMs + CONSUME_LIMITS.invisibleMsMax;
+    if (nextMs !== null) nextExpiryMs = Math.min(nextExpiryMs ?? latestMs, nextMs);
     // Retention may have removed messages that the group never read.
     const nextOffset = QueueOffset(Math.max(progress.nextOffset, range.min));
     const hasWaiting = progress.order.ready.length > 0;
@@ -99,6 +104,7 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
       nextOffset,
       end: range.next,
       orderedEnd: options.orderedEnds.get(queueId) ?? Infinity,
+      opening: options.openings?.get(queueId),
       due,
       isCut,
       isBusy: nextMs !== null || due.length < deliveries.length,

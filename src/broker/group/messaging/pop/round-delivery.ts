@@ -13,7 +13,7 @@ import type { DeliveryName } from '../../core/messages/in-flight.ts';
 import { handleOf } from '../../core/messages/in-flight.ts';
 import { readMessages } from '../../core/messages/message-reader.ts';
 import { polledMessageOf } from '../../core/messages/shown-message.ts';
-import { passesGate } from './delivery-plan.ts';
+import { passesGate } from './gate-rules.ts';
 import type { LostAnswers } from './lost-answers.ts';
 import type { OrderGate } from './order-gate.ts';
 import { acceptedOf, type PlannedMessage, type PlannedPoll, queuesOf } from './planned-poll.ts';
@@ -100,10 +100,10 @@ export class RoundDelivery {
   /** A reset can withdraw a release while the messages are read, and leave the offset here as it was. */
   #hasGateClosed(planned: readonly PlannedPoll[]): boolean {
     const { group, orderGate, topic } = this.#options;
-    const { ends } = orderGate.check(group, topic);
-    if (ends.size === 0) return false;
+    const closed = orderGate.check(group, topic);
+    if (closed.ends.size === 0) return false;
     return planned.some(({ plan, poll }) =>
-      passesGate(plan, ends, poll.request.isInQueueOrder === true),
+      passesGate(plan, closed, poll.request.isInQueueOrder === true),
     );
   }
 

@@ -6,6 +6,7 @@
 import { joinBytes } from '../../../../base/bytes.ts';
 import type { LocalOffset } from '../../../../base/units.ts';
 import { pause } from '../../../../io/pause.ts';
+import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
 import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
 import type { PullOutcome } from '../../../common/broker-api.ts';
@@ -93,7 +94,8 @@ export class PullMessages {
     const arrivalEnd = replica.state.queueRange(request.topic, request.queueId).next;
     const skipEnd = call.isRetry ? 0 : skipEndOf(replica.state, request);
     this.#ownership.onArrival(request);
-    if (request.group !== TOOLS_GROUP) await metadata.groupForReceive(request.group);
+    if (request.group !== TOOLS_GROUP && (await metadata.groupForReceive(request.group)).holdsOrder)
+      throw brokerError('holdsNeedReceivers', { group: request.group });
     const waitMs = Math.min(request.waitMs, call.remainingMs - CONSUME_LIMITS.answerMarginMs);
     const untilMs = clock.monotonicMs() + waitMs;
     if (request.broadcaster === undefined)

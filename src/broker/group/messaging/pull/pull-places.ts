@@ -54,7 +54,13 @@ export class PullPlaces {
     if (groupOfRetryTopic(topic) !== null) return false;
     if (group === TOOLS_GROUP) return true;
     const known = state.group(group);
-    if (known === null || known.isPaused || isConvertingHere(this.#context, topic)) return false;
+    if (
+      known === null ||
+      known.isPaused ||
+      known.holdsOrder ||
+      isConvertingHere(this.#context, topic)
+    )
+      return false;
     if (isRestored(this.#context)) return false;
     if (!state.pulling.isPulled(queue) || state.pulling.reset(queue) !== null) return false;
     const inFlight = state.inFlightOf(group, topic, queueId);

@@ -5,6 +5,7 @@ import type { StoredMessage } from '../../../../protocol/message/message-record.
 import { discardedCount, NO_DISCARDS } from '../../../../protocol/requests/discards.ts';
 import type { ResetCounts } from '../../../../protocol/requests/resets.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
+import { heldBefore } from '../../../../store/state/features/dead-letters/letter-holds.ts';
 import { holdsByTime } from '../../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import type { QueueReset } from '../../../common/broker-api.ts';
@@ -25,7 +26,11 @@ export function countQueues(state: DerivedState, plan: Plan): ResetCounts[] {
   const { ends, group, topic } = plan;
   return plan.resets.map(({ queueId, from, to }) => {
     const before = (end: typeof to) => unfinishedBefore(state, { group, topic, queueId }, end);
-    if (ends.has(queueId)) return { ...before(to), againCount: 0 };
+    if (ends.has(queueId)) {
+      const [counts, key] = [before(to), { group, topicNumber: state.topicNumber(topic), queueId }];
+      const inFlightCount = counts.inFlightCount - heldBefore(state.tables, key, to).length;
+      return { ...counts, inFlightCount, againCount: 0 };
+    }
     const openCount = discardedCount(before(from)) - discardedCount(before(to));
     return { ...NO_DISCARDS, againCount: state.messageCount(topic, queueId, to, from) - openCount };
   });

@@ -11,6 +11,7 @@ import {
 import { onceKeyOf } from '../../../../protocol/message/once-key.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
+import { isHeldByLetter } from '../../../../store/state/features/dead-letters/letter-holds.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import type {
   DeliveredMessage,
@@ -156,6 +157,7 @@ export async function groupsOf(
     const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
     const delivery = deliveries.at(queueOffset);
     if (delivery !== null) {
+      if (isHeldByLetter(delivery)) return { group, state: 'passed', ...NOT_HELD };
       const { attempt, clientId, invisibleUntilMs: visibleAtMs } = delivery;
       return { group, state: 'inFlight', attempt, clientId, visibleAtMs };
     }

@@ -8,6 +8,7 @@
 
 import { levelOfSetting } from '../../../../protocol/cluster-settings.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { catalogueItemsOf, routeOf } from '../../../../protocol/requests/broker-requests.ts';
 import { isBaseless } from '../../../../store/state/features/catalogue/overrides.ts';
 import {
@@ -135,6 +136,8 @@ export class Changes {
     }
     // This group could not follow the change. The handler refuses.
     if (request.kind === 'settingPut' && state.featureLevel < levelOfSetting(request.key))
+      return this.#here(request, call);
+    if ('holdsOrder' in request && request.holdsOrder && state.featureLevel < LEVEL_OF.letterHolds)
       return this.#here(request, call);
     // The copy catches up first, so that nothing is passed to a catalogue with another history.
     await copy.catchUp();

@@ -1,6 +1,7 @@
 /** Reads an item of the catalogue from the ordinary tables, and makes the commands that write one. */
 
 import { delayFieldsOf } from '../../../../protocol/group-policy.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { MESSAGE_TYPES } from '../../../../protocol/message/message-types.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES, type QuotaKey } from '../../../../protocol/quota.ts';
 import type { CatalogueItem } from '../../../../protocol/requests/catalogue.ts';
@@ -112,6 +113,7 @@ function groupOf(state: DerivedState, name: string): Contents | null {
     isExclusive: state.rows(exclusiveGroups).get({ group: name }) !== null,
     ...(isPaused && { isPaused }),
     ...(isWildcard && { isWildcard }),
+    ...(config.holdsOrder && { holdsOrder: true }),
   };
   return { createdAtMs, group };
 }
@@ -147,10 +149,12 @@ export function settingCommands(state: DerivedState, item: CatalogueItem): reado
   if (topic !== undefined) return topicCommands(state, name, topic, atMs);
   if (group !== undefined) {
     const { maxAttempts, fifo, isExclusive, isPaused = false, ...rest } = group;
-    const { delaysMs = [], isWildcard, ...policy } = rest;
+    const { delaysMs = [], isWildcard, holdsOrder, ...policy } = rest;
     const options = {
       ...(delaysMs.length > 0 && { delaysMs }),
       ...(isWildcard && { isWildcard }),
+      // A broker group at a lower level refuses the operator's request, and must go on copying other items.
+      ...(holdsOrder && state.featureLevel >= LEVEL_OF.letterHolds && { holdsOrder }),
     };
     const needsPause = isPaused || state.group(name)?.isPaused === true;
     return [

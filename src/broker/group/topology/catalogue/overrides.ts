@@ -30,7 +30,7 @@ export type Overrides = Map<string, Override>;
 const PLAIN = [
   ...['queueCount', 'permission', 'minRetentionMs', 'maxRetentionMs', 'liteExpiryMs'],
   ...['keepsUnconsumed', 'maxAttempts', 'firstDelayMs', 'lastDelayMs', 'deadLetterTopic'],
-  ...['isExclusive', 'isPaused', 'delaysMs', 'isWildcard'],
+  ...['isExclusive', 'isPaused', 'delaysMs', 'isWildcard', 'holdsOrder'],
 ];
 export const OVERRIDABLE = [...PLAIN, 'messageTypes', 'isClassicExempt'];
 
@@ -81,8 +81,8 @@ export function picked(from: object, names: readonly string[]): Override {
 
 /** A consumer group's form leaves these out unless they are in use. */
 export function withAbsentSettings(group: NonNullable<Forms['group']>) {
-  const { isPaused = false, delaysMs = [], isWildcard = false } = group;
-  return { ...group, isPaused, delaysMs, isWildcard };
+  const { isPaused = false, delaysMs = [], isWildcard = false, holdsOrder = false } = group;
+  return { ...group, isPaused, delaysMs, isWildcard, holdsOrder };
 }
 
 export function settingsIn({ topic, group }: Forms): Override {

@@ -2,7 +2,9 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { assert } from '../../../../base/assert.ts';
+import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { delayFieldsOf, delaysProblem, retryOf } from '../../../../protocol/group-policy.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { GroupConfig } from '../../../../store/state/derived-state.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
 import { hasFilter } from '../../../../store/state/features/consumers/member-filters.ts';
@@ -24,13 +26,14 @@ import {
 import { forEachInSlices } from '../../../common/slices.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { timeAndActor } from '../../core/leader/account-fields.ts';
-import { commandRecord } from '../../core/leader/proposer.ts';
+import { commandRecord, FeatureNotYet } from '../../core/leader/proposer.ts';
 import { prepareGroupDeletion } from '../../core/leader/stepwise-removal.ts';
 import { describeGroup, describeQueues } from '../../core/metadata/group-description.ts';
 import { ownTopicsOf, topicsConsumedBy } from '../../core/metadata/group-topics.ts';
 import { fenced } from '../../core/metadata/item-ids.ts';
 import { groupNotFound } from '../../core/metadata/metadata.ts';
 import { shownQueues } from '../../core/metadata/shown-queues.ts';
+import { describeHolds } from '../../messaging/dead-letters/holding-letters.ts';
 import { checkTakesDeadLetters } from '../catalogue/overrides.ts';
 import type { Recheck } from './discard-plans.ts';
 import { Topics } from './topics.ts';
@@ -124,7 +127,9 @@ export class Groups {
       ...delayFieldsOf(before?.retry ?? null),
       deadLetterTopic: before?.deadLetterTopic ?? '',
       ...(before?.isWildcard && { isWildcard: true }),
+      ...(before?.holdsOrder && { holdsOrder: true }),
     };
+    if (change.holdsOrder && !had.holdsOrder) this.#requireHoldsPossible(group);
     const own = deadLetterTopicOf({ group, deadLetterTopic: null });
     const wanted = change.deadLetterTopic ?? (before === null ? '' : deadLetterTopicOf(before));
     const deadLetterTopic = wanted === own ? '' : wanted;
@@ -136,6 +141,7 @@ export class Groups {
       ...delayFieldsOf(retryOf({ firstDelayMs, lastDelayMs, delaysMs })),
       deadLetterTopic,
       ...((change.isWildcard ?? had.isWildcard) && { isWildcard: true }),
+      ...((change.holdsOrder ?? had.holdsOrder) && { holdsOrder: true }),
     };
     const commands: Command[] = put === null ? [] : [put];
     const { isExclusive = this.#isExclusive(group) } = change;
@@ -147,6 +153,14 @@ export class Groups {
     if (isPaused !== wasPaused) commands.push({ kind: 'groupPausePut', group, isPaused });
     if (isDeepStrictEqual(policy, had)) return commands;
     return [...commands, { kind: 'groupPolicyPut', group, ...policy }];
+  }
+
+  #requireHoldsPossible(group: string): void {
+    const { consumersOf, state } = this.#context;
+    if (state.featureLevel < LEVEL_OF.letterHolds) throw new FeatureNotYet();
+    const isPulled = (topic: string) => state.pulling.queues(group, topic).size > 0;
+    if (consumersOf(group).length > 0 && topicsConsumedBy(state, group).some(isPulled))
+      throw brokerError('holdsNeedReceivers', { group });
   }
 
   #isExclusive(group: string): boolean {
@@ -177,7 +191,8 @@ export class Groups {
       queues.push(shownQueues(this.#context, topic, local, ['consumerOffset', 'nextOffset']));
     });
     const filtered = hasFilter(state.tables, config.group) && { isFiltered: true };
-    return { ...describeGroup(state, config), ...filtered, queues: queues.flat() };
+    const holds = await describeHolds(this.#context, group, topicsConsumedBy(state, group));
+    return { ...describeGroup(state, config), ...filtered, ...holds, queues: queues.flat() };
   }
 
   /** Lists the consumer groups by name, without their queues. */

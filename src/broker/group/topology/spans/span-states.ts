@@ -1,6 +1,7 @@
 /** A consumer group's progress in the spans of fixed queues: those stored here, and how to ask for the others. */
 import { QueueOffset } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
 import type { SpanState, SpanStatesRequest } from '../../../../protocol/requests/span-order.ts';
 import { isFixed, type OwnSpan, type TopicLayout } from '../../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
@@ -9,8 +10,10 @@ import {
   KEY_OF_LOG,
   restorePoints,
 } from '../../../../store/state/features/consumers/restore-points.ts';
+import { isHeldByLetter } from '../../../../store/state/features/dead-letters/letter-holds.ts';
 import { OPEN } from '../../../../store/state/features/placement/own-spans.ts';
 import { spanReleaseOf } from '../../../../store/state/features/placement/span-releases.ts';
+import { LETTER_HOLDS } from '../../../common/limits/consume.ts';
 import { checkGroupName } from '../../../common/names.ts';
 import { firstStoredFrom, hasMessage } from '../../core/messages/queues.ts';
 import { isOutside, type MemberQueue } from '../../messaging/pull/member-fence.ts';
@@ -42,7 +45,9 @@ export function spanStatesOf(
       const within = (local: number): number => shown.shownIn(span, local);
       const isFinished =
         localEnd !== OPEN && (consumerOffset >= localEnd || localEnd === localFirst);
+      const openKeys = isFinished ? null : openKeysOf(state, { group, topic, queueId }, localEnd);
       return {
+        ...(openKeys !== null && { openKeys }),
         queueId,
         epoch,
         min: within(min),
@@ -60,6 +65,22 @@ export function spanStatesOf(
       };
     });
   });
+}
+
+/** A dead letter can keep a span unfinished for days, and must then hold only its own message group in later spans. */
+function openKeysOf(state: DerivedState, queue: MemberQueue, end: number): number[] | null {
+  const { group, topic, queueId } = queue;
+  const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
+  if (end === OPEN || nextOffset < end || deliveries.length > LETTER_HOLDS.openKeysMax) return null;
+  const inFlight = deliveries.between(QueueOffset(0), end);
+  if (!state.group(group)?.holdsOrder && !inFlight.some(isHeldByLetter)) return null;
+  const keys = new Set([
+    ...inFlight.map(
+      (each) => state.queueUnit(topic, queueId, each.queueOffset)?.orderKey ?? NO_ORDER,
+    ),
+    ...order.before(QueueOffset(end)).map(({ orderKey }) => orderKey),
+  ]);
+  return keys.size > LETTER_HOLDS.openKeysMax ? null : [...keys];
 }
 
 function pullingOf(

@@ -17,6 +17,7 @@ import {
 import type { Tables } from '../../tables/tables.ts';
 import { actorField, causeField } from '../account/reason.ts';
 import { countMoved, occasionOf } from '../account/unconsumed-removals.ts';
+import { beginHold, heldBefore, holdAgain } from '../dead-letters/letter-holds.ts';
 import { endLetterRun } from '../dead-letters/letter-runs.ts';
 import { type DigestWords, defineCommand } from '../define-command.ts';
 import { raisePullEpoch } from './pull-epochs.ts';
@@ -85,6 +86,9 @@ export const acknowledge = defineCommand(acknowledgeFormat, {
     const account = tables.groupAccounts.rollOver(key);
     const outcomes = tables.consumerOffsets.acknowledge(key, command.deliveries);
     const endedCount = outcomes.filter((outcome) => outcome === 'ok').length;
+    const { deliveries, holdingLetterIn } = command;
+    const held = holdingLetterIn !== undefined && endedCount === 1 && { ...key, ...deliveries[0]! }; // it has ended
+    if (held && beginHold(tables, held, holdingLetterIn)) return { kind: 'acknowledged', outcomes };
     if (account !== null && command.isDead === true) account.dead += endedCount;
     else if (account !== null) account.acknowledged += endedCount;
     return { kind: 'acknowledged', outcomes };
@@ -150,10 +154,13 @@ export const offsetSave = defineCommand(offsetSaveFormat, {
     const { consumerOffsets: offsets } = tables;
     const { isSkipping, keepsLater, queueOffset } = command;
     const stays = keepsLater === true && offsets.position(key, range.min).nextOffset > queueOffset;
-    const moved = stays
+    const held = cause === 'reset' ? heldBefore(tables, key, queueOffset) : [];
+    const all = stays
       ? { passed: offsets.unfinished(key, range.min, queueOffset), rewoundCount: 0 }
       : offsets.reset(key, queueOffset, range, isSkipping);
     if (stays) offsets.dropBefore(key, queueOffset);
+    const kept = holdAgain(tables, key, held);
+    const moved = { ...all, passed: { ...all.passed, count: all.passed.count - kept } };
     const account = known ?? tables.groupAccounts.rollOver(key);
     const occasion = cause === undefined ? null : occasionOf(tables, command, cause, place);
     if (account !== null) {

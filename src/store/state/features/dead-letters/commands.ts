@@ -12,6 +12,7 @@ import {
 } from '../../../../protocol/wire/record-fields.ts';
 import { type CommandOf, commandFormat } from '../../tables/command-format.ts';
 import { defineCommand } from '../define-command.ts';
+import { endHold } from './letter-holds.ts';
 import { noteReplay } from './replay-table.ts';
 
 /** `held`: the group has the message, or is still to get it. `gone`: it is no longer in the log. */
@@ -66,6 +67,7 @@ export const redeliver = defineCommand(redeliverFormat, {
       return { kind: 'redelivered', outcome: 'gone' };
     tables.calendar.pass(command.atMs);
     const account = tables.groupAccounts.rollOver(key);
+    if (command.attempts === 0) endHold(tables, { ...key, queueOffset: command.queueOffset });
     const isGiven = tables.consumerOffsets.giveAgain(key, command, min);
     if (isGiven && account !== null) account.replayed++;
     // This settles a message that was sent back. A dead letter that was not redelivered may be replayed again.

@@ -101,6 +101,8 @@ export const acknowledgeFormat = commandFormat('acknowledge', 5, {
   atMs: traceTimeField(4),
   /** The messages are dead letters: their copies are in the same entry. */
   isDead: field(5, optional(flag), { since: LEVEL_OF.account }),
+  /** The topic of the one dead letter, if that holds its message group. */
+  holdingLetterIn: field(20, optional(text), { since: LEVEL_OF.letterHolds }),
 });
 
 export type AcknowledgeCommand = CommandOf<typeof acknowledgeFormat>;

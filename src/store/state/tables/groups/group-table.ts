@@ -46,6 +46,15 @@ export const pausedGroups = defineTable({
   valueColumns: {},
 });
 
+export const holdingGroups = defineTable({
+  prefix: numberedTable(72),
+  name: 'groups whose dead letters hold',
+  since: LEVEL_OF.letterHolds,
+  topicAt: null,
+  keyColumns: { group: textColumn },
+  valueColumns: {},
+});
+
 export const groupPutFormat = commandFormat('groupPut', 3, {
   group: field(1, text),
   /** Deliveries before a message goes to the dead-letter topic. */
@@ -71,6 +80,7 @@ export const groupPolicyPutFormat = commandFormat(
     /** One delay for each retry, instead of the doubling. */
     delaysMs: field(5, optional(u32List), { since: LEVEL_OF.groupOptions }),
     isWildcard: field(6, optional(flag), { since: LEVEL_OF.groupOptions }),
+    holdsOrder: field(7, optional(flag), { since: LEVEL_OF.letterHolds }),
   },
   { since: 2 },
 );
@@ -87,6 +97,7 @@ export class GroupTable {
   readonly #policies: RowTable<typeof groupPolicies.keyColumns, typeof groupPolicies.valueColumns>;
   readonly #options: RowTable<typeof groupOptions.keyColumns, typeof groupOptions.valueColumns>;
   readonly #paused: RowTable<typeof pausedGroups.keyColumns, typeof pausedGroups.valueColumns>;
+  readonly #holding: RowTable<typeof holdingGroups.keyColumns, typeof holdingGroups.valueColumns>;
   readonly #byName = new Map<string, GroupConfig>();
   readonly #uses = new Map<string, GroupUse>();
   /** How many groups have chosen each topic for their dead letters. */
@@ -101,6 +112,7 @@ export class GroupTable {
     this.#policies = new RowTable(groupPolicies, overlay, rows);
     this.#options = new RowTable(groupOptions, overlay, rows);
     this.#paused = new RowTable(pausedGroups, overlay, rows);
+    this.#holding = new RowTable(holdingGroups, overlay, rows);
     for (const { value } of overlay.range(TABLE.group, prefixEnd(TABLE.group))) {
       const { config, use } = decodeGroup(value);
       if (use !== null) this.#uses.set(config.group, use);
@@ -109,7 +121,12 @@ export class GroupTable {
       const pause = this.#paused.get(config) !== null && PAUSED;
       const row = policy && this.#options.get(config);
       const options = row && { ...row, delaysMs: JSON.parse(row.delaysJson) };
-      this.#set({ ...(policy ? withPolicy(config, { ...policy, ...options }) : config), ...pause });
+      const whole = policy && {
+        ...policy,
+        ...options,
+        holdsOrder: this.#holding.get(config) !== null,
+      };
+      this.#set({ ...(whole ? withPolicy(config, whole) : config), ...pause });
     }
   }
 
@@ -149,6 +166,7 @@ export class GroupTable {
       deadLetterTopic: before?.deadLetterTopic ?? null,
       ...(before?.isPaused && PAUSED),
       ...(before?.isWildcard && { isWildcard: true }),
+      ...(before?.holdsOrder && { holdsOrder: true }),
     };
     if (before === null) this.#names.add(config.group);
     this.#set(config);
@@ -161,6 +179,7 @@ export class GroupTable {
   delete(group: string): boolean {
     this.#countChoice(this.get(group), -1);
     if (this.get(group)?.isPaused) this.#paused.delete({ group });
+    if (this.get(group)?.holdsOrder) this.#holding.delete({ group });
     if (!this.#byName.delete(group)) return false;
     this.#names.remove(group);
     this.#uses.delete(group);
@@ -179,6 +198,8 @@ export class GroupTable {
     const { group, delaysMs = [], isWildcard = false } = command;
     if (delaysMs.length === 0 && !isWildcard) this.#dropOptions(group);
     else this.#options.put({ group, delaysJson: JSON.stringify(delaysMs), isWildcard });
+    if (command.holdsOrder) this.#holding.put({ group });
+    else if (config.holdsOrder) this.#holding.delete({ group });
     this.#changes.push({ kind: 'group', name: config.group });
     this.#set(withPolicy(config, command));
     return true;
@@ -241,7 +262,7 @@ export class GroupTable {
 }
 
 export function withPolicy(
-  { isWildcard: _, ...config }: GroupConfig,
+  { isWildcard: _, holdsOrder: __, ...config }: GroupConfig,
   policy: Omit<GroupPolicyPutCommand, 'kind' | 'group'>,
 ): GroupConfig {
   return {
@@ -249,6 +270,7 @@ export function withPolicy(
     retry: retryOf(policy),
     deadLetterTopic: policy.deadLetterTopic || null,
     ...(policy.isWildcard && { isWildcard: true }),
+    ...(policy.holdsOrder && { holdsOrder: true }),
   };
 }
 
