@@ -117,8 +117,11 @@ test('no reset, and no loss of the letter, lets a later message overtake', async
   await scene.reset('earliest');
   equal(await consume(scene, 'a1'), 'a1');
   await scene.run('dlq', 'discard', GROUP, '0');
-  const { queues } = await scene.reset('latest');
-  deepEqual([queues[0]?.inFlightCount, queues[0]?.blockedCount], [0, 1]);
+  const reset = { group: GROUP, topic: TOPIC, queueId: null, to: { kind: 'latest' } } as const;
+  const asked = { kind: 'resetOffset', ...reset, dryRun: true, isPlan: true } as const;
+  const plan = (await scene.serve(asked, 'offsetReset')).queues[0]?.plan;
+  deepEqual([plan?.inFlightCount, plan?.blockedCount], [0, 1]);
+  await scene.reset('latest');
   await scene.sendAll('a3');
   equal(await consume(scene), '');
   equal(await scene.account(), 'in flight 1, dead 0, replayed 0, skipped 1');

@@ -1,6 +1,8 @@
 /** The forms of a run, and how a seed of the search draws its form, its pace and the features that it stresses. */
 import { Prng } from '../prng.ts';
 import { withKeyed } from './features/keyed.ts';
+import { LETTER_HOLDS } from './features/letter-holds.ts';
+import { RECALL_BY_KEY } from './features/timers.ts';
 import { withRestores } from './restores/restore.ts';
 import { featuresOf } from './script.ts';
 import { withSites } from './sites/disaster.ts';
@@ -51,7 +53,13 @@ export interface Draw {
 
 /** A run of the given form that stresses nothing. */
 export function plainDrawOf(seed: number, { adjust, hasSeveral }: Form, backend: Backend): Draw {
-  const features = withKeyed(seed, featuresOf(seed, hasSeveral, backend === 'replicas'));
+  const ofLedger = [LETTER_HOLDS.name, RECALL_BY_KEY.name].filter((name) =>
+    new Prng(seed, name).chance(1, 2),
+  );
+  const features = [
+    ...withKeyed(seed, featuresOf(seed, hasSeveral, backend === 'replicas')),
+    ...ofLedger,
+  ];
   return { seed, only: adjust?.(features) ?? features, stressed: [], pace: 1 };
 }
 

@@ -11,6 +11,7 @@ import { ABSENCE } from './features/absence.ts';
 import { FEATURES } from './features/all.ts';
 import type { Feature, Stage } from './features/feature.ts';
 import { KEYED, setPeriod } from './features/keyed.ts';
+import { discardHolds } from './features/letter-holds.ts';
 import { REPLICAS } from './features/replicas.ts';
 import { judgeAcknowledged } from './model/deliveries.ts';
 import { judgeDuplicates } from './model/duplicates.ts';
@@ -279,7 +280,7 @@ async function look(stage: Stage) {
   let lag = 0;
   for (const group of groups) {
     lag += await operator.reportLag(group);
-    await operator.listLetters(group);
+    await discardHolds(stage, group, await operator.listLetters(group));
   }
   return { lag, listedMs };
 }

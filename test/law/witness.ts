@@ -198,6 +198,7 @@ export class Witness {
       group: isLetter ? death.group : retried,
       source: isLetter ? placeOf(death) : null,
       death: properties.get(MESSAGE_PROPERTY.death),
+      ...(isLetter && state.group(death.group)?.holdsOrder && { mustHold: true }),
       isHeld: (sysFlag & SYS_FLAG.held) !== 0,
       ...(addressee !== null && { isAddressed: true }),
       ...(hostGroup !== brokerGroup && { passedBy: hostGroup }),

@@ -16,11 +16,11 @@ import { SKIPPED_BY_RESET } from '../../src/store/state/features/holds/commands.
 import { recordsOf } from '../../src/store/state/features/records.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
 import { isRefusal, type MemoryReplica } from '../broker/memory-replica.ts';
-import { Model } from './model.ts';
+import { HELD, Model } from './model.ts';
 import { type ModelTopic, orderKeyOfMessage, progressOf } from './model-topic.ts';
 
 type Mutable<T> = { -readonly [Name in keyof T]: T[Name] };
-type Unfinished = Map<string, 'waiting' | 'inFlight'>;
+type Unfinished = Map<string, 'waiting' | 'inFlight' | 'held'>;
 
 export const NO_COUNTS: GroupCounts = {
   stored: 0,
@@ -71,7 +71,7 @@ const NO_WINDOW = { countMin: 1, countMax: 1, ageMsMax: 1 };
 const EXPIRIES = ['age', 'size', 'topicAge'];
 /** The commands that can change what a group has to finish. */
 const MOVING: readonly Command['kind'][] = [
-  ...(['deliver', 'acknowledge', 'offsetSave', 'redeliver', 'liteMove'] as const),
+  ...(['deliver', 'acknowledge', 'offsetSave', 'redeliver', 'letterEnd', 'liteMove'] as const),
   ...(['topicPurge', 'queueThin', 'advanceLogStart', 'topicDelete', 'groupDelete'] as const),
 ];
 
@@ -120,7 +120,7 @@ export class AccountModel {
     const { broadcasting, groups } = this.#booksOf(topic);
     const counted = [...groups].map(([group, counts]) => {
       const states = [...unfinishedOf(topic, group).values()];
-      const inFlight = states.filter((state) => state === 'inFlight').length;
+      const inFlight = states.filter((state) => state !== 'waiting').length;
       return [group, { ...counts, inFlight, waiting: states.length - inFlight }] as const;
     });
     return new Map([...counted, ...[...broadcasting].map((group) => [group, NO_COUNTS] as const)]);
@@ -223,6 +223,11 @@ export class AccountModel {
     if (command.kind === 'groupDelete') books.broadcasting.delete(group);
     if (isEnded) books.groups.delete(group);
     if (counts === undefined || isEnded) return;
+    // A held message that is delivered again has died, and is replayed.
+    const releasedCount = [...before].filter(
+      ([each, state]) => state === 'held' && after.get(each) === 'inFlight',
+    ).length;
+    for (const term of ['dead', 'replayed', 'stored'] as const) counts[term] += releasedCount;
     const backCount = [...after.keys()].filter((each) => !before.has(each)).length;
     for (const term of isSifted ? (['filteredOut'] as const) : termsOf(command))
       counts[term] += leftCount;
@@ -309,6 +314,7 @@ function causeOf(command: Command): string {
 function termsOf(command: Command): readonly (keyof GroupCounts)[] {
   const cause = causeOf(command);
   if (command.kind === 'deliver') return ['filteredOut'];
+  if (command.kind === 'letterEnd') return ['dead'];
   if (command.kind === 'acknowledge') return [command.isDead === true ? 'dead' : 'acknowledged'];
   if (cause === '') return ['acknowledged', 'byOffset'];
   if (cause === 'start') return ['skipped', 'atStart'];
@@ -339,8 +345,12 @@ function unfinishedOf(topic: ModelTopic, group: string): Unfinished {
       const isBlocked = waiting.some(
         ({ firstOffset, orderKey }) => at >= firstOffset && orderKey === orderKeyOfMessage(message),
       );
-      if (inFlight.some(({ queueOffset }) => queueOffset === at))
-        unfinished.set(`${queueId}/${at}`, 'inFlight');
+      const delivery = inFlight.find(({ queueOffset }) => queueOffset === at);
+      if (delivery !== undefined)
+        unfinished.set(
+          `${queueId}/${at}`,
+          delivery.deliveryId.startsWith(HELD) ? 'held' : 'inFlight',
+        );
       else if (at >= nextOffset || isBlocked) unfinished.set(`${queueId}/${at}`, 'waiting');
     }
   }

@@ -35,6 +35,9 @@ export interface CommandPlace {
 
 type CommandOfKind<K extends Command['kind']> = Extract<Command, { kind: K }>;
 
+/** Begins the id of a delivery that a dead letter holds. The letter's offset follows. */
+export const HELD = 'held';
+
 export class Model {
   readonly topics = new Map<string, ModelTopic>();
   readonly groups = new Map<string, GroupConfig>();
@@ -129,6 +132,9 @@ export class Model {
       case 'deadLetterCopied':
         this.#noteReplay(command);
         return { kind: 'deadLetterCopied' };
+      case 'letterEnd':
+        this.#endLetter(command);
+        return { kind: command.kind };
       case 'quotaPut':
         this.quotas.set(quotaId(command), command.limit);
         return { kind: 'quotaPut' };
@@ -145,7 +151,6 @@ export class Model {
       case 'topicKeepPut':
       case 'keepDefaultPut':
       case 'originalNote':
-      case 'letterEnd':
         // test/broker/keep-unconsumed.test.ts looks at what follows from them.
         return { kind: command.kind };
       case 'messagesCarry':
@@ -242,9 +247,7 @@ export class Model {
       case 'acknowledge':
         return {
           kind: 'acknowledged',
-          outcomes: command.deliveries.map((d) =>
-            this.#acknowledge(command.group, command.topic, d),
-          ),
+          outcomes: command.deliveries.map((d) => this.#acknowledge(command, d)),
         };
       case 'changeInvisible':
         return { kind: 'invisibleChanged', outcome: this.#changeInvisible(command) };
@@ -345,6 +348,7 @@ export class Model {
     queueOffset,
     isSkipping = false,
     keepsLater = false,
+    cause,
   }: Extract<Command, { kind: 'offsetSave' }>) {
     const topic = this.#topicWithQueue(name, queueId);
     if (topic !== null) {
@@ -352,8 +356,12 @@ export class Model {
       const end = topic.queue(queueId).length;
       const min = this.minOf(topic, queueId);
       const before = Math.max(progress.nextOffset, min);
+      const holds = ({ deliveryId }: { deliveryId: string }) =>
+        cause === 'reset' && deliveryId.startsWith(HELD);
       if (keepsLater && before > queueOffset) {
-        progress.inFlight = progress.inFlight.filter((d) => d.queueOffset >= queueOffset);
+        progress.inFlight = progress.inFlight.filter(
+          (d) => d.queueOffset >= queueOffset || holds(d),
+        );
         progress.waiting = progress.waiting.flatMap((waiting) =>
           waiting.firstOffset >= queueOffset
             ? waiting
@@ -362,7 +370,7 @@ export class Model {
         return { kind: 'offsetSaved' };
       }
       progress.inFlight = progress.inFlight.filter(
-        (d) => d.queueOffset < queueOffset && !isSkipping,
+        (d) => d.queueOffset < queueOffset && (!isSkipping || holds(d)),
       );
       progress.nextOffset = Math.max(min, Math.min(queueOffset, end));
       const isBack = progress.nextOffset < before && !isSkipping;
@@ -475,6 +483,11 @@ export class Model {
     if (attempts > 0) this.#noteReplay(command);
     const progress = topic.progress.get(`${group}/${queueId}`);
     const held = this.#find(group, command.topic, queueId, queueOffset)?.delivery;
+    if (attempts === 0 && held?.deliveryId.startsWith(HELD)) {
+      Object.assign(held, { deliveryId: 'replay', invisibleUntilMs: atMs });
+      this.#noteReplay(command);
+      return 'ok';
+    }
     if (held !== undefined) held.attempt = Math.max(held.attempt, attempts);
     if (progress === undefined || held !== undefined) return 'held';
     if (queueOffset >= progress.nextOffset) return 'held';
@@ -512,11 +525,27 @@ export class Model {
     return progress === undefined || delivery === undefined ? null : { progress, delivery };
   }
 
-  #acknowledge(group: string, topic: string, handle: AcknowledgedDelivery): string {
+  #endLetter(command: Extract<Command, { kind: 'letterEnd' }>): void {
+    const { atMs, group, isDiscarded, letterOffset, queueId, queueOffset, topic } = command;
+    const found = this.#find(group, topic, queueId, queueOffset);
+    if (found?.delivery.deliveryId !== `${HELD} ${letterOffset}`) return;
+    Object.assign(found.delivery, { deliveryId: 'replay', invisibleUntilMs: atMs });
+    if (isDiscarded)
+      found.progress.inFlight = found.progress.inFlight.filter((d) => d !== found.delivery);
+  }
+
+  #acknowledge(
+    command: Extract<Command, { kind: 'acknowledge' }>,
+    handle: AcknowledgedDelivery,
+  ): string {
+    const { group, holdingLetterIn = '', topic } = command;
     const found = this.#find(group, topic, handle.queueId, handle.queueOffset);
     if (found === null) return 'gone';
     if (found.delivery.deliveryId !== handle.deliveryId) return 'stale';
-    found.progress.inFlight = found.progress.inFlight.filter((d) => d !== found.delivery);
+    const letterCount = this.topics.get(holdingLetterIn)?.queue(0).length ?? 0;
+    const held = { deliveryId: `${HELD} ${letterCount - 1}`, attempt: 0, isSuspended: false };
+    if (letterCount > 0) Object.assign(found.delivery, held);
+    else found.progress.inFlight = found.progress.inFlight.filter((d) => d !== found.delivery);
     return 'ok';
   }
 

@@ -46,7 +46,9 @@ export function letterText(letter: DeadLetter, paint: Paint, columns: number | n
   const { death, tag, keys, userProperties, replayedAtMs } = letter;
   const body = expandedBody(letter);
   const how =
-    death === null ? '' : ` after ${plural(death.attempts, 'attempt')}, ${DEATH_TEXTS[death.reason]}`;
+    death === null
+      ? ''
+      : ` after ${plural(death.attempts, 'attempt')}, ${DEATH_TEXTS[death.reason]}`;
   const properties = Object.entries(userProperties).map(([name, value]) => `${name}=${value}`);
   const facts: readonly (readonly [string, string | null])[] = [
     ['letter', String(letter.letterOffset)],

@@ -1,6 +1,5 @@
 /** The limits that operators meet. */
 
-import { DELAYED_LIST } from '../../../src/protocol/requests/delayed.ts';
 import { PROBLEM_LENGTH_MAX, PROBLEMS_SHOWN_MAX } from '../../../src/base/excerpt.ts';
 import {
   SMALL_FILE_SIZE_BYTES_MAX,
@@ -10,6 +9,7 @@ import { PEM_FILE_SIZE_BYTES_MAX } from '../../../src/io/node/tls/certificate-pa
 import { CRL_FILE_SIZE_BYTES_MAX } from '../../../src/io/node/tls/crl.ts';
 import { BROKER_GROUP_COUNT_MAX } from '../../../src/protocol/broker-group-count.ts';
 import { NAME_SERVER_COUNT_MAX } from '../../../src/protocol/name-server-list.ts';
+import { DELAYED_LIST } from '../../../src/protocol/requests/delayed.ts';
 import { OUTLOOK_LISTED_MAX } from '../../../src/protocol/requests/outlook.ts';
 import {
   access,
@@ -46,6 +46,7 @@ import { count, type Section, size, time } from './page.ts';
 
 const {
   DEAD_LETTERS,
+  LETTER_HOLDS,
   FOUND,
   SEARCH_LIMITS: SEARCH,
   IMPORT_LIMITS: IMPORT,
@@ -240,8 +241,16 @@ export const OPERATOR_SECTIONS: readonly Section[] = [
         count(DEAD_LETTERS.countedReplaysMax),
         'the others count as not replayed',
       ],
-      ['Held message groups that `group describe` names, in each broker group', count(LETTER_HOLDS.describedMax), 'the rest is counted'],
-      ['Unfinished message groups or messages in flight before the move of a held queue', count(LETTER_HOLDS.openKeysMax), 'all its ordered messages wait'],
+      [
+        'Held message groups that `group describe` names, in each broker group',
+        count(LETTER_HOLDS.describedMax),
+        'the rest is counted',
+      ],
+      [
+        'Unfinished message groups or messages in flight before the move of a held queue',
+        count(LETTER_HOLDS.openKeysMax),
+        'all its ordered messages wait',
+      ],
       ['Delayed messages in a list', count(DELAYED_LIST.countMax), 'the latest are left out'],
       ['Transactions in a list', count(transaction.TRANSACTIONS.listedMax), 'the rest is left out'],
       ['Message traces at once', count(TRACE.concurrentMax), 'busy'],

@@ -14,7 +14,7 @@ import { withIds } from '../../../src/client/with-ids.ts';
 import { compressionOf } from '../../../src/protocol/compression/compressed-body.ts';
 import { routeOf } from '../../../src/protocol/requests/broker-requests.ts';
 import { isUnconfirmed } from '../../../src/protocol/requests/follower-reads.ts';
-import type { Letter, Send } from '../model/facts.ts';
+import { LETTER_HOLDS, type Letter, type Send } from '../model/facts.ts';
 import type { Caller, Cluster } from '../world/cluster.ts';
 import { patience } from '../world/patience.ts';
 import { TOPICS, type World } from '../world/world.ts';
@@ -194,7 +194,12 @@ export class Operator {
     opening.untilMs = ledger.nowMs();
   }
 
-  async createGroup({ name: group, maxAttempts, deadLetterTopic }: ConsumerGroup): Promise<void> {
+  async createGroup({
+    name: group,
+    maxAttempts,
+    deadLetterTopic,
+    reader,
+  }: ConsumerGroup): Promise<void> {
     const list = maxAttempts % 2 === 1 && { delaysMs: [1_000, 2_000, 4_000] };
     const policy = {
       maxAttempts,
@@ -202,6 +207,7 @@ export class Operator {
       firstDelayMs: 1_000,
       lastDelayMs: 4_000,
       ...list,
+      ...(this.#world.has(LETTER_HOLDS) && reader.acknowledgesEach && { holdsOrder: true }),
     };
     const answer = await this.ask({ kind: 'groupChange', group, mayCreate: true, ...policy });
     if (answer !== null || deadLetterTopic === '') return;

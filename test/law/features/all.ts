@@ -15,6 +15,7 @@ import type { Feature } from './feature.ts';
 import { FOLLOWER_READS } from './follower-reads.ts';
 import { KEEPING } from './keeping.ts';
 import { KEYED } from './keyed.ts';
+import { LETTER_HOLDS } from './letter-holds.ts';
 import { MOVES, SWEEP } from './moves.ts';
 import { OFFSET_IDS, PUT_BACKS } from './old-messages.ts';
 import { PAUSES } from './pauses.ts';
@@ -24,6 +25,7 @@ import { SENDS } from './sends.ts';
 import { UNEQUAL_SETTINGS } from './settings.ts';
 import { CLUSTER_FEATURES, SEVERAL_GROUPS } from './several-groups.ts';
 import { STALE_MEMBER } from './stale-member.ts';
+import { RECALL_BY_KEY } from './timers.ts';
 import { UNSEEN } from './unseen.ts';
 
 const OF_ANY_RUN: readonly Feature[] = [
@@ -59,6 +61,8 @@ export const FEATURES = [
   ...REPLICA_FEATURES,
   KEEPING,
   KEYED,
+  LETTER_HOLDS,
+  RECALL_BY_KEY,
   disaster(),
   LOST_GROUP,
   restores(),

@@ -8,12 +8,14 @@ import { newMessage } from '../clients/classic-message.ts';
 import { GrpcProducer } from '../clients/grpc-producer.ts';
 import { wishOf } from '../clients/mover.ts';
 import { Program } from '../clients/program.ts';
+import { hasEvent, isRecallUndone } from '../model/copies.ts';
 import { ANSWER_MS_MAX, type Contents, type Send } from '../model/facts.ts';
 import { hasConflict, KEYED_TOPIC as topic } from '../model/once.ts';
 import { patience } from '../world/patience.ts';
 import { purge } from './decisions.ts';
 import type { Feature, Stage } from './feature.ts';
 import { mayLoseAnswer, transact } from './sends.ts';
+import { RECALL_BY_KEY, recallByKey, timerAt } from './timers.ts';
 
 /** Longer than a run. */
 const PERIOD_MS = 3_600_000;
@@ -51,6 +53,7 @@ class Payer {
   readonly #stage: Stage;
   readonly #grpc: readonly GrpcProducer[];
   readonly #payments: Payment[] = [];
+  readonly #timers: Payment[] = [];
 
   constructor(stage: Stage) {
     this.#stage = stage;
@@ -70,11 +73,46 @@ class Payer {
       const payment = { token, tag: 'a', amount: random.below(100), kind: random.pick(KINDS) };
       this.#payments.push(payment);
       work.push(this.#pay(payment));
+      if (stage.has(RECALL_BY_KEY.name) && random.chance(1, 3))
+        work.push(this.#cancel(`timer-${token}`));
       if (random.chance(1, 15)) work.push(purge(stage, topic, random.chance(1, 2)));
       if (cluster.hasSeveral && random.chance(1, 4)) stage.linger(() => this.#move());
     }
     await Promise.all(work);
     return true;
+  }
+
+  /** An outbox repeats a timer that an operator has recalled. */
+  async #cancel(token: string): Promise<void> {
+    const stage = this.#stage;
+    const { ledger, random } = stage;
+    const [timer, system] = [
+      { token, tag: 'a', amount: 1, kind: 'plain' } as const,
+      timerAt(stage),
+    ];
+    const send = async () => {
+      const each = ledger.begin(topic, timer);
+      await random.pick(this.#grpc).send([each], system);
+      return each;
+    };
+    // Without its time it is a new message, which the end of the run sends.
+    this.#timers.push(timer);
+    const first = await send();
+    if (first.okMs === null || !(await recallByKey(stage, first, token))) return;
+    await stage.timeline.sleep(random.pick(RESTART_MS));
+    const again = await send();
+    const isKnown = first.copies.every(
+      (copy) => !hasEvent(copy, 'siteLoss') && copy.groupLostMs === undefined,
+    );
+    if (isKnown && !isRecallUndone(first) && again.copies.length > 0)
+      ledger.violate(
+        'unwanted',
+        `${again.name} has revived a recalled message`,
+        again,
+        null,
+        first,
+      );
+    stage.saw('recalled message repeated');
   }
 
   async #move(): Promise<void> {
@@ -112,7 +150,7 @@ class Payer {
         await timeline.sleep(ANSWER_MS_MAX);
       }
     };
-    await Promise.all(this.#payments.map(relay));
+    await Promise.all([...this.#payments, ...this.#timers].map(relay));
     await timeline.sleep(DELAY_MS + ANSWER_MS_MAX);
     await setPeriod(this.#stage, 1_000);
   }

@@ -183,6 +183,10 @@ function boundsOfConsumption(
           movesOf(copy, reader).some(({ kind }) => kind === 'skip'),
       ).length,
   );
+  // The broker replays a letter that is removed while it holds.
+  const lostHoldCount = all
+    .flatMap((send) => lettersOf(send, reader))
+    .filter((letter) => letter.mustHold && removalOf(letter) !== undefined).length;
   const rewindsOf = (copy: Copy) =>
     movesOf(copy, reader).filter(({ kind }) => kind === 'rewind').length;
   return [
@@ -200,7 +204,12 @@ function boundsOfConsumption(
       passed.length,
       total(rejected(all), ({ copy }) => 1 + rewindsOf(copy)),
     ],
-    ['replayed', counts.replayed, 0, total(accounts, ({ replays }) => replays.length)],
+    [
+      'replayed',
+      counts.replayed,
+      0,
+      total(accounts, ({ replays }) => replays.length) + lostHoldCount,
+    ],
     ['rewound', counts.rewound, 0, total(all.flatMap(countedCopiesOf), rewindsOf)],
   ];
 }
@@ -225,11 +234,13 @@ function endsOf(ledger: Ledger, reader: Reader, send: Send): readonly End[] {
     if (untilMs === null) return [];
     return [{ kind: 'acknowledged', copies: copiesAt(place), fromMs: chosenFromMs(each), untilMs }];
   });
-  const dead = lettersOf(send, reader).map(({ source, storedMs: untilMs }): End => {
+  const dead = lettersOf(send, reader).map(({ mustHold, source, storedMs }): End => {
     const copies = copiesAt(source);
     const chosen = copies
       .flatMap(({ handOuts }) => handOuts)
-      .findLast(({ atMs, group }) => group === reader.group && atMs < untilMs);
+      .findLast(({ atMs, group }) => group === reader.group && atMs < storedMs);
+    // A letter that holds counts only when its hold ends.
+    const untilMs = mustHold ? ledger.nowMs() : storedMs;
     return { kind: 'dead', copies, fromMs: chosen?.atMs ?? 0, untilMs };
   });
   // An end without copies is that of a retry. The account counts it under the retry topic, not under this one.

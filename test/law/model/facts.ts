@@ -76,6 +76,8 @@ export interface Copy extends Place {
   readonly source: Place | null;
   /** The record of a dead letter's death, which every copy of that letter has. */
   readonly death?: string | undefined;
+  /** It is a dead letter, and the policy of its consumer group was to hold. */
+  readonly mustHold?: true;
   /** It waits outside the queues. Its delivery makes another copy. */
   readonly isHeld: boolean;
   /** The broker group that held it and passed it on. Consumers see that one as its store host. */
@@ -228,6 +230,8 @@ export interface Account {
   /** Until then a retry with a delay that the client chose may wait outside the queues. */
   heldUntilMs: number;
   readonly letters: Letter[];
+  /** When an operator first asked to discard a letter that holds. */
+  discardedMs?: number;
   readonly replays: Replay[];
 }
 
@@ -376,6 +380,9 @@ export interface Violation {
   /** The send that it is in conflict with. */
   readonly other: Send | null;
 }
+
+/** In a run with this feature, the dead letters of every consumer group that does not pull hold their message group. */
+export const LETTER_HOLDS = 'letters hold';
 
 /** An answer is on its way for so long at most. */
 export const ANSWER_MS_MAX = 10_000;

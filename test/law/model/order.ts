@@ -162,7 +162,8 @@ function judgeConsumption(
 
 /** From when the message no longer holds back the later ones. */
 function finishedMs(ledger: Ledger, reader: Reader, send: Send): number {
-  const { doneMs, receivedMs } = ledger.accountOf(reader, send);
+  const { discardedMs = Infinity, doneMs, receivedMs } = ledger.accountOf(reader, send);
   if (reader.order === 'offsets') return receivedMs[0]!;
-  return Math.min(doneMs, ...lettersOf(send, reader).map(({ storedMs }) => storedMs));
+  const letters = lettersOf(send, reader).filter(({ mustHold }) => !mustHold);
+  return Math.min(doneMs, discardedMs, ...letters.map(({ storedMs }) => storedMs));
 }

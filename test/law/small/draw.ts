@@ -20,6 +20,7 @@ import { LONE_LOSS, NOT_WITH_SITES, RETIRED_AFTER, SITE_LOST } from '../sites/di
 import { GROUP_LOST } from '../sites/lost-group.ts';
 import { QUICK_CLIENTS } from '../world/world.ts';
 import { isAction, MESSAGE_NAMES, SMALL_FEATURES } from './actions.ts';
+import { asLedger } from './ledger-worlds.ts';
 import { type Choice, Outline, PLAIN_KINDS } from './outline.ts';
 import { OWN_ACTIONS } from './own-actions.ts';
 import type { Plot } from './plot.ts';
@@ -120,7 +121,7 @@ export function smallScriptOf(seed: number): SmallScript {
     steps[isSpared ? 'act' : 'insert'](others);
   // The others reset as RocketMQ's tools do.
   const plans = seed % 3 === 0 ? [] : [CONFIRMED_PLANS];
-  return { seed, shape, features: [...features, ...plans], steps: steps.steps() };
+  return asLedger({ seed, shape, features: [...features, ...plans], steps: steps.steps() });
 }
 
 function habitsOf(

@@ -213,7 +213,9 @@ export class DeadLetters {
   #discard({ death, queueOffset, topic }: Letter, group: string, batch: ReplayBatch) {
     batch.discard({
       kind: 'letterEnd',
-      deadLetterTopic: topic, letterOffset: queueOffset, group,
+      deadLetterTopic: topic,
+      letterOffset: queueOffset,
+      group,
       topic: death?.topic ?? '',
       queueId: death?.queueId ?? 0,
       queueOffset: death?.queueOffset ?? QueueOffset(0),

@@ -52,4 +52,3 @@ export function passesGate(
 export function isOrdered({ orderKey }: QueueUnit, isInQueueOrder: boolean): boolean {
   return isInQueueOrder || orderKey !== NO_ORDER;
 }
-

@@ -130,7 +130,10 @@ function pin(tables: Tables, place: HoldPlace): boolean {
   if (!giveAgain(tables, place, 0)) return false;
   tables.consumerOffsets.changeInvisible(place, {
     kind: 'changeInvisible',
-    group, topic: '', queueId, queueOffset: at,
+    group,
+    topic: '',
+    queueId,
+    queueOffset: at,
     deliveryId: deliveryAt(tables, place)!.deliveryId, // it was just given again
     newDeliveryId: HELD.deliveryId,
     invisibleUntilMs: HELD.invisibleUntilMs,
