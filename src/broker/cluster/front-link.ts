@@ -33,7 +33,9 @@ export function linkFront(state: State, gateway: Gateway, deliver: Deliver) {
       gateway.beginStopping();
       push([]);
     },
-  } satisfies Partial<Gateway>;
+    /** Answers to our own client name the leader. */
+    onLeaderChange: () => push([]),
+  } satisfies Partial<Gateway> & { onLeaderChange(): void };
 }
 
 function updateOf(state: State, local: LocalView, changes: Changes): StateUpdate {

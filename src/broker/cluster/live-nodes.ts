@@ -23,5 +23,7 @@ export function liveNodesOf(
     return [{ nodeId, grpcAddress: addresses.grpc, isLeaving }];
   });
   const isNamed = servesClients(membership.membership, self);
-  return isNamed || others.length === 0 ? [{ nodeId: self, ...own }, ...others] : others;
+  const nodes = isNamed || others.length === 0 ? [{ nodeId: self, ...own }, ...others] : others;
+  const leader = replica.leader();
+  return nodes.map((node) => (node.nodeId === leader ? { ...node, isLeader: true } : node));
 }

@@ -85,10 +85,10 @@ export async function pollHolders(
 /** A classic route shows all queues of a fixed topic under one broker name, so its polls cannot stay. */
 function isForThisGroup(
   options: PollOptions,
-  { autoRenew, isClassic, topic }: ReceiveRequest,
+  { autoRenew, isClassic, isForOneGroup, topic }: ReceiveRequest,
 ): boolean {
   const layout = options.layout(topic);
-  if (!autoRenew && (isClassic !== true || isFixed(layout))) return false;
+  if (!autoRenew && isForOneGroup !== true && (isClassic !== true || isFixed(layout))) return false;
   const here = options.local.topic(topic);
   return here !== null && (isClassic === true || here.isUnused !== true);
 }

@@ -16,6 +16,7 @@ export type TopicView = Pick<
   | 'ownedQueueIds'
   | 'isClosed'
   | 'isUnused'
+  | 'hasOrder'
 >;
 export type ConsumerGroupView = Pick<
   ValueOf<typeof groups.group>,

@@ -83,6 +83,7 @@ export function assembleNode(ports: NodePorts) {
     registeredAt,
   });
   const linked = { ...linkFront(replica.state, gateway, copy.take), local: copy };
+  replica.onRoleChange(linked.onLeaderChange);
   return {
     started,
     admin,

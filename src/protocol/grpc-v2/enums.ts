@@ -14,7 +14,12 @@ export const ENCODING = { unspecified: 0, identity: 1, gzip: 2 } as const;
 export const RESOLUTION = { unspecified: 0, commit: 1, rollback: 2 } as const;
 /** `beginning` is 0. */
 export const QUERY_OFFSET_POLICY = { beginning: 0, end: 1, timestamp: 2 } as const;
-export const CLIENT_TYPE = { litePushConsumer: 5, liteSimpleConsumer: 6 } as const;
+export const CLIENT_TYPE = {
+  producer: 1,
+  simpleConsumer: 3,
+  litePushConsumer: 5,
+  liteSimpleConsumer: 6,
+} as const;
 export const LITE_ACTION = {
   partialAdd: 0,
   partialRemove: 1,

@@ -7,6 +7,23 @@
 export interface Status {
   readonly code: number;
   readonly message: string;
+  /** These four are only for our own client. */
+  readonly error?: string | null;
+  readonly reason?: string | null;
+  readonly values?: Readonly<Record<string, string>>;
+  readonly leader?: string | null;
+}
+
+/** Begins the `user-agent` of our own client. */
+export const OWN_AGENT = 'mq-raft-client';
+
+export interface WireBrokerGroup {
+  readonly name: string;
+  readonly nodes: readonly { readonly name: string; readonly address: string }[];
+  readonly leader: string;
+  readonly takesSends: boolean;
+  readonly hasOrder: boolean;
+  readonly queueIds: readonly number[];
 }
 
 /** `seconds` is an int64, so a faulty client can exceed 2^53. */
@@ -144,6 +161,26 @@ export interface QueryAssignmentRequest extends QueryRouteRequest {
 
 export interface SendMessageRequest {
   readonly messages: readonly WireMessage[];
+  readonly parts?: readonly number[];
+  readonly hasWideLimits?: boolean;
+}
+
+export interface SendResultEntry {
+  readonly status: Status | null;
+  readonly messageId: string;
+  /**
+   * The handle of a transactional message, else the message id. RocketMQ always answers the id, and its client tests
+   * expect that, but producers that are started alike give equal ids to different messages.
+   */
+  readonly transactionId: string;
+  readonly offset: number;
+  /** Set only for a delayed message. */
+  readonly recallHandle: string;
+  /** These four are only for our own client. */
+  readonly queueId?: number | null;
+  readonly physicalOffset?: number | null;
+  readonly isDuplicate?: boolean | null;
+  readonly brokerGroup?: string | null;
 }
 
 export interface RecallMessageRequest {
@@ -160,6 +197,7 @@ export interface ReceiveMessageRequest {
   readonly autoRenew: boolean;
   readonly longPollingTimeout: WireTime | null;
   readonly attemptId: string | null;
+  readonly isForOneGroup?: boolean;
 }
 
 export interface AckMessageRequest {
@@ -212,6 +250,7 @@ export interface ForwardToDeadLetterRequest {
   readonly topic: Resource | null;
   readonly receiptHandle: string;
   readonly messageId: string;
+  readonly failure?: string | null;
 }
 
 /** Offsets are int64, so a faulty client can exceed 2^53. */

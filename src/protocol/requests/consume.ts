@@ -106,6 +106,8 @@ export const receive = defineRequest('receive', 11, {
     quotaUser: field(15, optional(text)),
     /** The caller is an official gRPC client that has not told the node its type. It gets nothing unless the leader knows it. */
     mayBeLite: field(16, optional(flag)),
+    /** The consumer polls each broker group itself. */
+    isForOneGroup: field(17, optional(flag)),
     /** The filter may be outdated for all messages after these. Absent: for those after the poll's arrival at the leader. */
     knownEnds: field(31, optional(list(logEnd))),
   },
@@ -185,6 +187,8 @@ export const deadLetter = defineRequest('deadLetter', 14, {
     messageId: field(4, text),
     /** The consumer never got the message, because it could not have read it. */
     isTooLarge: field(5, optional(flag)),
+    /** Why the handler gives up. */
+    failure: field(6, optional(text)),
   },
   answer: answer('deadLettered', 14, {}),
   routeBy: 'issuer',

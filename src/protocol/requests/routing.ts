@@ -1,7 +1,7 @@
 /** What a node of another broker group asks before it tells its clients where a topic is. */
 import { onTopic } from '../security/access.ts';
 import { field, flag, list, message, nodeId, text, type ValueOf } from '../wire/record-fields.ts';
-import { orNull } from './call-fields.ts';
+import { optional, orNull } from './call-fields.ts';
 import { answerWith, defineRequest } from './define-request.ts';
 import { topic } from './topics.ts';
 
@@ -11,6 +11,7 @@ export const liveNode = {
   grpcAddress: field(2, text),
   /** The node is drained, or its process is stopping. */
   isLeaving: field(3, flag),
+  isLeader: field(4, optional(flag)),
 };
 
 const route = {

@@ -37,16 +37,19 @@ const own = root.nested!['apache']!.nested!['rocketmq']!.nested!['v2']!.nested!;
 /** Known to us, not yet to the released client. */
 const NEWER_FIELDS: Readonly<Record<string, readonly string[]>> = {
   Settings: ['clientProperties'],
-  // Our own addition.
-  ChangeInvisibleDurationRequest: ['failure'],
 };
+/** Our own additions have the numbers from here on. */
+const FIRST_OWN_ID = 1001;
+const OWN_MESSAGE = /^BrokerGroup$|Delayed/;
 
 /** Each scalar gets another value, so that two fields with swapped numbers are noticed. */
 class Sampler {
   #next = 1;
   readonly #pick: (members: readonly string[]) => string;
+  readonly #idMax: number;
 
-  constructor(pick: (members: readonly string[]) => string) {
+  constructor(pick: (members: readonly string[]) => string, idMax = Number.POSITIVE_INFINITY) {
+    this.#idMax = idMax;
     this.#pick = pick;
   }
 
@@ -59,7 +62,7 @@ class Sampler {
       .map(([, { oneof }]) => ({ members: oneof, chosen: this.#pick(oneof) }));
     const sample: Record<string, unknown> = {};
     for (const [field, descriptor] of Object.entries(type.fields ?? {})) {
-      if (NEWER_FIELDS[name]?.includes(field)) continue;
+      if (NEWER_FIELDS[name]?.includes(field) || descriptor.id > this.#idMax) continue;
       const choice = choices.find(({ members }) => members.includes(field));
       if (choice !== undefined && choice.chosen !== field) continue;
       sample[field] = this.#field(name, descriptor);
@@ -82,6 +85,7 @@ class Sampler {
       case 'bool':
         return true;
       case 'int32':
+      case 'uint32':
         return this.#number();
       case 'int64':
         return 2 ** 40 + this.#number();
@@ -100,7 +104,7 @@ class Sampler {
 }
 
 function typeNamed(name: string): TypeDescriptor {
-  return own[name] ?? {};
+  return own[name] ?? own['BrokerGroup']?.nested?.[name] ?? {};
 }
 
 /** Without defaults, which no sample holds. Generated code adds List and Map to names and writes bytes as base64. */
@@ -129,11 +133,13 @@ function isDefault(part: unknown): boolean {
   return typeof part === 'object' && Object.keys(part).length === 0;
 }
 
-const messageNames = Object.keys(own).filter((name) => own[name]!.fields !== undefined);
+const messageNames = Object.keys(own).filter(
+  (name) => own[name]!.fields !== undefined && !OWN_MESSAGE.test(name),
+);
 
-test('the schema has all seventeen calls and no message without a foreign twin', () => {
+test('the schema has all seventeen calls and one of ours, and no other message without a foreign twin', () => {
   const service = own['MessagingService'] as { methods?: object };
-  deepEqual(Object.keys(service.methods ?? {}).length, 17);
+  deepEqual(Object.keys(service.methods ?? {}).length, 18);
   deepEqual(
     messageNames.filter((name) => foreign[name] === undefined),
     [],
@@ -148,7 +154,10 @@ for (const name of messageNames) {
     const twin = foreign[name];
     ok(twin);
     for (let variant = 0; variant < variants; variant++) {
-      const sampler = new Sampler((members) => members[variant % members.length]!);
+      const sampler = new Sampler(
+        (members) => members[variant % members.length]!,
+        FIRST_OWN_ID - 1,
+      );
       const sample = sampler.message(name);
       const seen: ForeignMessage = twin.deserializeBinary(codec.encode(sample));
       deepEqual(foreignShape(seen.toObject()), foreignShape(sample), 'theirs reads ours');

@@ -4,6 +4,7 @@ import { MESSAGE_TYPE } from '../../../protocol/grpc-v2/enums.ts';
 import type {
   RecallMessageRequest,
   SendMessageRequest,
+  SendResultEntry,
   Status,
 } from '../../../protocol/grpc-v2/types.ts';
 import {
@@ -15,26 +16,15 @@ import {
 import type { Caller } from './caller.ts';
 import type { Environment } from './environment.ts';
 import { toOutgoingMessage } from './incoming-message.ts';
+import { isOwnAgent } from './own-client.ts';
 import { storageName } from './resource-names.ts';
-import { OK } from './status-codes.ts';
+import { outcomesOf, submitParts } from './send-parts.ts';
+import { OK, overallStatus } from './status-codes.ts';
 import type { UnaryResponse } from './unary.ts';
 import type { WriteMethod } from './write-calls.ts';
 
 export interface SendMessageResponse extends UnaryResponse {
   readonly entries: readonly SendResultEntry[];
-}
-
-interface SendResultEntry {
-  readonly status: Status;
-  readonly messageId: string;
-  /**
-   * The handle of a transactional message, else the message id. RocketMQ always answers the id, and its client tests
-   * expect that, but producers that are started alike give equal ids to different messages.
-   */
-  readonly transactionId: string;
-  readonly offset: number;
-  /** Set only for a delayed message. */
-  readonly recallHandle: string;
 }
 
 export const sendMessage: WriteMethod<SendMessageRequest, SendRequest> = {
@@ -44,17 +34,30 @@ export const sendMessage: WriteMethod<SendMessageRequest, SendRequest> = {
     clientDrain.refuse(caller.clientId);
     const nowMs = clock.wallMs();
     const messages = request.messages.map((message) => toOutgoingMessage(message, caller, nowMs));
-    return { kind: 'send', clientId: clients.senderOf(caller), messages, isGrpc: true };
+    const isGrpc = request.hasWideLimits !== true;
+    return { kind: 'send', clientId: clients.senderOf(caller), messages, isGrpc };
   },
 
-  answer({ clients }, { messages }, caller, { receipts }, user): SendMessageResponse {
-    assert(receipts.length === messages.length, 'each message has a receipt');
+  submit: submitParts,
+
+  answer({ clients }, { messages }, caller, sent, user): SendMessageResponse {
+    const outcomes = outcomesOf(sent);
+    assert(outcomes.length === messages.length, 'each message has an outcome');
+    const isOwn = isOwnAgent(caller.software.grpcLibrary);
+    const refusals: Status[] = [];
     const entries = messages.map(({ systemProperties, topic }, at) => {
+      const outcome = outcomes[at]!; // asserted above
+      if ('code' in outcome) {
+        refusals.push(outcome);
+        return { status: outcome, messageId: '', transactionId: '', offset: 0, recallHandle: '' };
+      }
       const isTransactional = systemProperties?.messageType === MESSAGE_TYPE.transaction;
       clients.sent(caller, storageName(topic, caller.namespace), isTransactional, user);
-      return toEntry(receipts[at]!, isTransactional);
+      const entry = toEntry(outcome, isTransactional);
+      return isOwn ? Object.assign(entry, placeOf(outcome)) : entry;
     });
-    return { status: OK, entries };
+    if (refusals.length < entries.length) refusals.push(OK);
+    return { status: overallStatus(refusals), entries };
   },
 };
 
@@ -82,4 +85,8 @@ function toEntry(receipt: SendReceipt, isTransactional: boolean): SendResultEntr
     offset: receipt.queueOffset,
     recallHandle: isTransactional ? '' : (receipt.recallHandle ?? ''),
   };
+}
+
+function placeOf({ queueId, physicalOffset, duplicate, brokerGroup }: SendReceipt) {
+  return { queueId, physicalOffset, isDuplicate: duplicate || null, brokerGroup };
 }

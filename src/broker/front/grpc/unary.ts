@@ -13,6 +13,7 @@ import { workMs } from './budgets.ts';
 import { type Caller, callerOf } from './caller.ts';
 import { principalOf } from './credentials.ts';
 import type { Environment } from './environment.ts';
+import { isOwnCall, withReason } from './own-client.ts';
 import { CODE, statusOf } from './status-codes.ts';
 
 export interface UnaryResponse {
@@ -159,7 +160,7 @@ export async function refusalOf(
   environment.counters.countRejection(status.code);
   const failed = { peer: call.getPeer(), request: call.request };
   await environment.access.pacer.delayFor(error, failed, environment.clock);
-  return { status };
+  return { status: isOwnCall(call) ? withReason(status, error) : status };
 }
 
 /**

@@ -5,6 +5,7 @@
 import { BROKER_CALLS, checkedAnswer } from '../../../protocol/requests/broker-requests.ts';
 import {
   type AnswerTo,
+  type BrokerGateway,
   type BrokerResponse,
   submit,
   type Waiter,
@@ -16,6 +17,7 @@ import { type Caller, callerOf } from './caller.ts';
 import { principalOf } from './credentials.ts';
 import type { Environment } from './environment.ts';
 import { type Grant, Grants, permits } from './grants.ts';
+import { isOwnCall, withLeader } from './own-client.ts';
 import { CODE } from './status-codes.ts';
 import {
   refusalOf,
@@ -32,6 +34,8 @@ type Surroundings = Omit<Environment, 'gateway'>;
 export interface WriteMethod<Request, Asked extends WriteRequest> extends Named {
   /** @throws StatusError */
   ask(environment: Surroundings, request: Request, caller: Caller): Asked;
+  /** Default: the gateway gets one request. */
+  submit?(gateway: BrokerGateway, asked: Asked, waiter: Waiter, request: Request): void;
   answer(
     environment: Surroundings,
     request: Request,
@@ -162,26 +166,32 @@ class Write<Request extends object, Asked extends WriteRequest>
     else next(authorized);
   }
 
-  #submit(principal: Principal | null, asked: WriteRequest): void {
-    const { admission, connections, gateway, quotas } = this.#writer.environment;
-    if (asked.kind === 'send')
+  #submit(principal: Principal | null, asked: Asked): void {
+    const { environment, method } = this.#writer;
+    const { admission, connections, gateway, quotas } = environment;
+    const write: WriteRequest = asked;
+    if (write.kind === 'send') {
       this.#begun = admission.begin(this.#call.requestBytes ?? 0, this.arrivedAtMs);
-    if (asked.kind === 'ack' || quotas?.isOn !== true) {
-      submit(gateway, asked, this);
-      return;
+      if (quotas?.isOn === true) {
+        const user = principal?.kind === 'user' ? principal.name : undefined;
+        const connection = connections.signalOf(callerOf(this.#call).peer);
+        const refusal = quotas.takeSlots({ user, topic: write.messages[0]?.topic }, connection);
+        if (refusal !== null) throw refusal;
+        Object.assign(asked, { quotaUser: user });
+      }
     }
-    const user = principal?.kind === 'user' ? principal.name : undefined;
-    const connection = connections.signalOf(callerOf(this.#call).peer);
-    const refusal = quotas.takeSlots({ user, topic: asked.messages[0]?.topic }, connection);
-    if (refusal !== null) throw refusal;
-    submit(gateway, Object.assign(asked, { quotaUser: user }), this);
+    (method.submit ?? submit)(gateway, asked, this, this.#call.request);
   }
 
   #end(response: UnaryResponse): void {
-    const { admission, inFlight } = this.#writer.environment;
+    const { admission, gateway, inFlight } = this.#writer.environment;
     if (this.#begun !== null) admission.end(this.#begun, response.status.code === CODE.ok);
     this.#endUse?.();
-    this.#call.write(response);
+    this.#call.write(
+      isOwnCall(this.#call)
+        ? { ...response, status: withLeader(response.status, gateway.local) }
+        : response,
+    );
     this.#call.end();
     inFlight.end();
   }

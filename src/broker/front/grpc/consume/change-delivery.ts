@@ -68,6 +68,7 @@ export async function forwardToDeadLetterQueue(
       topic: storageName(request.topic, caller.namespace),
       handle: request.receiptHandle,
       messageId: request.messageId,
+      ...(request.failure && { failure: request.failure }),
     },
     context,
   );

@@ -196,6 +196,7 @@ function toReceiveRequest(
     waitMs,
     clientId: caller.clientId,
     attemptId: request.attemptId ?? '',
+    ...(request.isForOneGroup && { isForOneGroup: true }),
   };
 }
 

@@ -2,7 +2,7 @@
  * Where clients go: QueryRoute and QueryAssignment. Both are answered from what this node knows, so
  * that they work during elections; the leader is asked only about topics that are unknown here.
  *
- * Routes name nodes, never the leader: every node serves every request, so a change of leader
+ * For official clients, routes name nodes, never the leader: every node serves every request, so a change of leader
  * changes no route. A broker is named after the nodes whose addresses it has, because the Node client
  * follows a broker whose addresses changed only when its name changed too.
  *
@@ -17,9 +17,11 @@ import type {
   QueryRouteRequest,
   Resource,
   WireBroker,
+  WireBrokerGroup,
 } from '../../../../protocol/grpc-v2/types.ts';
 import { consumes, type Needs, onTopic } from '../../../../protocol/security/access.ts';
 import { ask, BrokerError, type CallContext, type TopicRoute } from '../../../common/broker-api.ts';
+import { CONSUME_LIMITS } from '../../../common/limits/consume.ts';
 import { DEFAULT_QUEUE_COUNT } from '../../../common/limits/metadata.ts';
 import { BUNDLE_TOPIC, checkTopicName, isReservedKind } from '../../../common/names.ts';
 import { routableNodes } from '../../../common/routable-nodes.ts';
@@ -28,6 +30,7 @@ import { endpointsOf } from '../addresses.ts';
 import type { Caller } from '../caller.ts';
 import { endpointsWithOthers } from '../dialing.ts';
 import type { Environment } from '../environment.ts';
+import { isOwnAgent } from '../own-client.ts';
 import { storageName } from '../resource-names.ts';
 import { CODE, OK, StatusError } from '../status-codes.ts';
 import type { UnaryResponse } from '../unary.ts';
@@ -43,6 +46,9 @@ const MASTER_BROKER_ID = 0;
 
 export interface QueryRouteResponse extends UnaryResponse {
   readonly messageQueues: readonly MessageQueue[];
+  readonly brokerGroups?: readonly WireBrokerGroup[];
+  readonly fixedQueueCount?: number;
+  readonly batchSizeMax?: number;
 }
 
 /** Routes are answered locally, without a broker request, so their permission is checked here. */
@@ -77,7 +83,23 @@ export async function queryRoute(
       `The topic "${request.topic?.name}" has no queue that can be read or written`,
     );
   }
-  return { status: OK, messageQueues };
+  if (!isOwnAgent(caller.software.grpcLibrary)) return { status: OK, messageQueues };
+  const brokerGroups = routes.map((route) => brokerGroupOf(environment, route, best));
+  const fixedQueueCount = routes.find(({ topic }) => topic.isFixed)?.topic.queueCount ?? 0;
+  const { batchSizeMax } = CONSUME_LIMITS;
+  return { status: OK, messageQueues, brokerGroups, fixedQueueCount, batchSizeMax };
+}
+
+function brokerGroupOf(environment: Environment, route: Route, fitness: number): WireBrokerGroup {
+  const nodes = routedNodesOf(environment, route);
+  return {
+    name: route.group,
+    nodes: nodes.map(({ nodeId, address }) => ({ name: nodeId, address })),
+    leader: nodes.find(({ isLeader }) => isLeader)?.nodeId ?? '',
+    takesSends: fitnessForSends(route) === fitness,
+    hasOrder: route.topic.hasOrder === true,
+    queueIds: route.topic.ownedQueueIds ?? [],
+  };
 }
 
 function fitnessForSends({ hasLeader, topic }: Route): number {
@@ -238,16 +260,20 @@ function wirePermission(bits: number): number {
   return writable ? PERMISSION.write : PERMISSION.none;
 }
 
-function brokersFor(environment: Environment, route: Route, caller: Caller): WireBroker[] {
+function routedNodesOf(environment: Environment, route: Route) {
   const { groupId, nodeId, advertisedAddress } = environment;
   const known = route.nodes.flatMap((node) => {
     // A peer that announced something other than an address is of no use to a client.
     const isAsked = route.group === groupId && node.nodeId === nodeId;
     const address = isAsked ? advertisedAddress : node.grpcAddress;
     const endpoints = endpointsOf(address);
-    return endpoints === null ? [] : [{ ...node, endpoints }];
+    return endpoints === null ? [] : [{ ...node, address, endpoints }];
   });
-  const nodes = routableNodes(known, nodeId);
+  return routableNodes(known, nodeId);
+}
+
+function brokersFor(environment: Environment, route: Route, caller: Caller): WireBroker[] {
+  const nodes = routedNodesOf(environment, route);
   // In the order of their names, so that every node reports the same addresses for an entry.
   const byName = nodes.toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
   return nodes.map((node) => {

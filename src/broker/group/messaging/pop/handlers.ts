@@ -104,7 +104,9 @@ async function deadLetter(
   const reason = request.isTooLarge ? 'tooLarge' : 'givenUp';
   const move = async (): Promise<HandleOutcome> => {
     if (replica.state.topic(handle.topic) === null) return 'gone';
-    return deadLetterMover.move(handle, reason).finally(() => wake(handle.group, handle.topic));
+    return deadLetterMover
+      .move(handle, reason, request.failure)
+      .finally(() => wake(handle.group, handle.topic));
   };
   const outcome = await freshAnswer(replica, move, (made) => made === 'gone');
   switch (outcome) {
