@@ -1,6 +1,7 @@
-/** `import { connect } from 'mq-raft'`: a small client with producer, consumers and transactions. */
-export type { Consumer, Handler } from '../client/messaging/consumer.ts';
+/** `import { connect } from 'mq-raft'`: the client for applications. It is also packed alone, as `mq-raft-client`. */
+export type { BatchHandler, Consumer, Handler } from '../client/messaging/consumer.ts';
 export type {
+  ConsumeOptions,
   MessageContent,
   NewMessage,
   Receipt,
@@ -8,8 +9,9 @@ export type {
   ReceiveOptions,
   Subscription,
 } from '../client/messaging/messages.ts';
-export type { MessagingClient } from '../client/messaging/messaging-client.ts';
-export { MessagingError } from '../client/messaging/messaging-error.ts';
+export type { ClientEvents, MessagingClient } from '../client/messaging/messaging-client.ts';
+export { type ErrorReason, MessagingError } from '../client/messaging/messaging-error.ts';
 export type { Decision } from '../client/messaging/transaction-answers.ts';
+export type { StandardSchema, Topic, TypedTopic } from '../client/messaging/typed-topics.ts';
 export { type ConnectOptions, connect } from '../node/library/connect.ts';
 export type { ClientCredentials } from '../node/library/library-security.ts';

@@ -3,5 +3,7 @@ export {
   type Cluster,
   type ClusterNode,
   type ClusterOptions,
+  type GroupOptions,
   startCluster,
+  type TopicOptions,
 } from '../node/library/start-cluster.ts';

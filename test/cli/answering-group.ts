@@ -14,7 +14,7 @@ import type {
   UserDescription,
 } from '../../src/protocol/broker-api.ts';
 import { NO_DISCARDS } from '../../src/protocol/requests/discards.ts';
-import { answered, failed, reportOf } from './memory-environment.ts';
+import { answered, failed, reportOf, routing } from './memory-environment.ts';
 import { aChanged, aCheck, aHealth, aMembersReport, aTicket, MemoryGroup } from './memory-group.ts';
 import { MemoryRocketMq } from './memory-rocketmq.ts';
 
@@ -275,6 +275,8 @@ function brokerAnswer(request: BrokerRequest, address: string): BrokerReply {
       const messages = request.queueId === 0 && request.queueOffset === 0 ? [message] : [];
       return answered({ kind: 'messagesBrowsed', messages, next: QueueOffset(2) });
     }
+    case 'topicRoute':
+      return routing(() => failed('unsupported', request.kind))(request, 'n1:raft');
     case 'ack':
       return answered({ kind: 'acked', outcomes: ['ok'] });
     default:

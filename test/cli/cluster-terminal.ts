@@ -11,6 +11,7 @@ import {
 import type { Fixture } from '../broker/broker-fixture.ts';
 import { aGroupRoute, MemoryNameServer } from './memory-cluster.ts';
 import { answered, failed, MemoryTerminal, reportOf } from './memory-environment.ts';
+import type { MemoryNodes } from './memory-messaging.ts';
 
 export class ClusterTerminal extends MemoryTerminal {
   /** An answer in place of the broker's; null: none. */
@@ -31,7 +32,7 @@ export class ClusterTerminal extends MemoryTerminal {
     return super.run(...args);
   }
 
-  override environment(): CliEnvironment {
+  protected override nodes(): MemoryNodes {
     const { clock } = this;
     const routes = this.#brokers.map((_, i) => ({ ...aGroupRoute([`n${i}`]), group: `b${i}` }));
     const directory = new NodeDirectory({
@@ -44,9 +45,14 @@ export class ClusterTerminal extends MemoryTerminal {
         this.#answer(Number(address[1]), request),
       close: () => {},
     });
+    return { directory, connect, clock };
+  }
+
+  override environment(): CliEnvironment {
+    const nodes = this.nodes();
     return {
       ...super.environment(),
-      openClient: (_, timeoutMs) => new MqClient({ directory, connect, clock, timeoutMs }),
+      openClient: (_, timeoutMs) => new MqClient({ ...nodes, timeoutMs }),
     };
   }
 

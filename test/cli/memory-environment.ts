@@ -33,7 +33,7 @@ import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
 import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { aGroupRoute, aNodeReport, MemoryCluster, MemoryNameServer } from './memory-cluster.ts';
-import { memoryLoadClient } from './memory-load-client.ts';
+import { type MemoryNodes, memoryMessaging } from './memory-messaging.ts';
 
 // Reading modules takes real time, during which a manual clock would run ahead.
 await loadCommands();
@@ -126,6 +126,7 @@ export class MemoryTerminal {
 
   environment(): CliEnvironment {
     const { stdout, stderr, clock } = this;
+    const newId = () => `ID${String(++this.#idCount).padStart(this.idDigits, '0')}`;
     return {
       stdout,
       stderr,
@@ -135,7 +136,7 @@ export class MemoryTerminal {
       version: { mqRaft: '0.1.0', node: 'v20.20.2' },
       program: 'mq-raft',
       clientId: 'cli@test',
-      newId: () => `ID${String(++this.#idCount).padStart(this.idDigits, '0')}`,
+      newId,
       openClient: (target, timeoutMs) => this.#client(target, timeoutMs),
       connectWithTls: (choice) => {
         this.tls = choice;
@@ -145,10 +146,7 @@ export class MemoryTerminal {
       },
       openAdmin: (target, timeoutMs, group) => this.#admin(target, timeoutMs, group),
       askKeys: async () => ({ keyCount: 0, fingerprints: [] }),
-      openLoadClient: ({ timeoutMs }) =>
-        memoryLoadClient(
-          this.environment().openClient({ kind: 'nameServers', addresses: [] }, timeoutMs),
-        ),
+      openMessaging: (target) => memoryMessaging(this.nodes(), newId, target),
       processes: {
         ownId: 1,
         coreCount: 2,
@@ -195,6 +193,12 @@ export class MemoryTerminal {
     };
   }
 
+  protected nodes(): MemoryNodes {
+    const { clock, nameServers } = this;
+    const directory = new NodeDirectory({ nameServers, endpoints: [], clock });
+    return { directory, connect: (address) => this.cluster.connect(address), clock };
+  }
+
   #client(target: Target, timeoutMs: number): MqClient {
     const directory = this.#directory(target);
     const connect = (address: string) => this.cluster.connect(address);
@@ -236,4 +240,28 @@ export function reportOf(address: string): BrokerReply {
     durableIndex: LogIndex(nodeId === 'n2' ? 54 : 57),
   });
   return answered({ kind: 'status', status });
+}
+
+/** Adds the answer by which `send` and `consume` find the clients' port. */
+export function routing(
+  answer: (request: BrokerRequest, address: string) => BrokerReply,
+): typeof answer {
+  return (request, address) => {
+    if (request.kind !== 'topicRoute') return answer(request, address);
+    const { topic } = request;
+    const description = {
+      topic,
+      queueCount: 1,
+      permission: 6,
+      messageTypes: [],
+      createdAtMs: 0,
+      queues: [],
+      minRetentionMs: 0,
+    };
+    const group = /^n\d/.test(address) ? 'broker-a' : address.replace(':raft', '');
+    return answered({
+      kind: 'topicRoute',
+      route: { group, topic: description, nodes: [], hasLeader: true },
+    });
+  };
 }

@@ -19,7 +19,7 @@ import { PUT_BACK_LIMITS as LIMITS } from '../../protocol/requests/put-back.ts';
 import { groupOfStream } from '../../store/archive/format/records.ts';
 import type { ArchivedMessage } from '../../store/archive/read/messages.ts';
 import type { Invocation } from '../invocation/invocation.ts';
-import { ClusterSender } from '../message/cluster-sender.ts';
+import { holderFor } from '../message/holder-choice.ts';
 import { outgoingOf, type Replay, recordOf } from './replay-records.ts';
 
 const BATCH = { countMax: 512, sizeBytesMax: 16 * 1024 * 1024 };
@@ -48,7 +48,6 @@ export class ReplaySender {
   readonly #invocation: Invocation;
   readonly #replay: Replay;
   readonly #isDryRun: boolean;
-  readonly #sender: ClusterSender;
   #mayPutBack = true;
   #mayAskKept = true;
 
@@ -56,7 +55,6 @@ export class ReplaySender {
     this.#invocation = invocation;
     this.#replay = replay;
     this.#isDryRun = isDryRun;
-    this.#sender = new ClusterSender(invocation);
   }
 
   /**
@@ -182,7 +180,7 @@ export class ReplaySender {
   }
 
   async #through(key: string) {
-    const via = await this.#sender.groupFor(this.#replay.into, key);
+    const via = await holderFor(this.#invocation, this.#replay.into, key);
     const timeout = !this.#isDryRun && { timeoutMs: SEND_TIMEOUT_MS };
     return { signal: this.#invocation.signal, ...timeout, ...(via !== null && { via }) };
   }

@@ -35,7 +35,7 @@ test('an acknowledged message that never arrives is reported as missing', async 
   let count = 0;
   terminal.intercept = ({ kind }) =>
     kind === 'send' && ++count === 2 ? answered({ kind: 'sent', receipts: [] }) : null;
-  equal(await bench('end-to-end --count 3 --consumers 1'), 8);
+  equal(await bench('end-to-end --count 3 --in-flight 1 --consumers 1'), 8);
   equal(result().missingCount, '1');
 });
 

@@ -25,7 +25,6 @@ const DURATION_MS_DEFAULT = 10_000;
 const COUNT_MAX = 1_000_000_000;
 const PARALLEL_MAX = 1_024;
 const ATTEMPTS = 16;
-const FIRST_SERVER_CODE = 50_000;
 const NAME_SUFFIX_LENGTH = 8;
 
 interface BenchOptions {
@@ -70,8 +69,8 @@ export function addBenchCommand(program: Command, run: Run): Command {
           .argParser(parseSizeBytes('--size', 1, BODY_SIZE_BYTES_MAX))
           .default(KIB, '1k'),
       )
-      .option('--batch <n>', 'messages per send', upTo('--batch'), 1)
-      .option('--in-flight <n>', 'concurrent sends', upTo('--in-flight'), 64)
+      .option('--batch <n>', 'messages that each sender sends at once', upTo('--batch'), 1)
+      .option('--in-flight <n>', 'concurrent senders', upTo('--in-flight'), 64)
       .option('--queues <n>', 'queues of the temporary topic', upTo('--queues'), 8);
     if (mode !== 'consume')
       command.option(
@@ -181,9 +180,8 @@ async function measure(invocation: Invocation, plan: BenchPlan): Promise<LoadRes
   const { clock, stderr } = invocation.environment;
   const client = invocation.client();
   const { timeoutMs } = invocation;
-  const target = { seeds: plan.seeds, timeoutMs, isForeign: false, keepsToSeeds: true };
-  const loadClient = invocation.environment.openLoadClient(target);
-  const load = new Load(invocation, loadClient, plan);
+  const mq = invocation.environment.openMessaging({ seeds: plan.seeds, timeoutMs, brokerGroup });
+  const load = new Load(invocation, mq, plan);
   const progress = new Progress(stderr, clock, () => load.progressText());
   try {
     if (mode === 'produce') return await load.produce();
@@ -209,12 +207,15 @@ async function measure(invocation: Invocation, plan: BenchPlan): Promise<LoadRes
     throw error instanceof MessagingError ? cliErrorOf(error, plan) : error;
   } finally {
     progress.stop();
-    loadClient.close();
+    await mq.close();
   }
 }
 
-function cliErrorOf({ code, message }: MessagingError, { mode, seeds }: BenchPlan): CliError {
-  const isUnanswered = code === null || code >= FIRST_SERVER_CODE;
+function cliErrorOf(
+  { isInDoubt, message, reason }: MessagingError,
+  { mode, seeds }: BenchPlan,
+): CliError {
+  const isUnanswered = isInDoubt || reason === 'unavailable';
   return new CliError({
     exit: isUnanswered ? CLI_EXIT.unknown : CLI_EXIT.refused,
     what: `bench ${mode}: ${isUnanswered ? 'outcome unknown, no answer in time' : 'refused by the broker'}`,

@@ -5,7 +5,9 @@
 import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { SECOND_MS } from '../../base/durations.ts';
-import type { Delivery, LoadClient, LoadMessage, Poll } from '../../client/load/load-client.ts';
+import type { ReceivedMessage } from '../../client/messaging/messages.ts';
+import type { MessagingClient } from '../../client/messaging/messaging-client.ts';
+import { MessagingError } from '../../client/messaging/messaging-error.ts';
 import type { Clock } from '../../io/clock.ts';
 import { delay } from '../../io/pause.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -46,7 +48,7 @@ export interface LoadResult {
 }
 
 export class Load {
-  readonly #client: LoadClient;
+  readonly #client: MessagingClient;
   readonly #clock: Clock;
   readonly #plan: LoadPlan;
   readonly #idPrefix: string;
@@ -55,7 +57,7 @@ export class Load {
   #sent: Meter | null = null;
   #received: Meter | null = null;
 
-  constructor(invocation: Invocation, client: LoadClient, plan: LoadPlan) {
+  constructor(invocation: Invocation, client: MessagingClient, plan: LoadPlan) {
     this.#client = client;
     this.#clock = invocation.environment.clock;
     this.#plan = plan;
@@ -90,7 +92,7 @@ export class Load {
       const batchSize = Math.min(RECEIVE_BATCH_SIZE, count - claimedCount);
       if (batchSize === 0 || sinceMs >= endAtMs) return false;
       claimedCount += batchSize;
-      const messages = await this.#client.receive(this.#poll(batchSize));
+      const messages = await this.#receive(batchSize);
       claimedCount -= batchSize - messages.length;
       await this.#acknowledge(messages);
       for (const { body } of messages) meter.record(sinceMs, body.length);
@@ -109,7 +111,7 @@ export class Load {
     let activeAtMs = 0;
     let duplicateCount = 0;
     const consuming = this.#repeat(this.#plan.consumerCount, async () => {
-      const messages = await this.#client.receive(this.#poll(RECEIVE_BATCH_SIZE));
+      const messages = await this.#receive(RECEIVE_BATCH_SIZE);
       const own = messages.filter(({ id }) => id.startsWith(this.#idPrefix));
       for (const { id, body } of own) {
         const sinceMs = pending.get(id);
@@ -136,7 +138,7 @@ export class Load {
     const { batchSize, count, durationMs, inFlight, perSecond, sizeBytes } = this.#plan;
     const meter = new Meter(this.#clock);
     this.#sent = meter;
-    const body = randomBytes(sizeBytes);
+    const message = { topic: this.#plan.topic, body: randomBytes(sizeBytes), tag: 'mq-raft-bench' };
     const startedAtMs = this.#clock.monotonicMs();
     let next = 0;
     await this.#repeat(inFlight, async () => {
@@ -146,12 +148,12 @@ export class Load {
       if (next >= count || Math.max(nowMs, dueAtMs) - startedAtMs >= durationMs) return false;
       if ((pending?.size ?? 0) >= PENDING_COUNT_MAX) return this.#sleep(POLL_MS);
       const length = Math.min(batchSize, count - next);
-      const messages = Array.from({ length }, () => this.#message(next++, body));
+      const ids = Array.from({ length }, () => this.#idOf(next++));
       if (dueAtMs > nowMs && !(await this.#sleep(dueAtMs - nowMs))) return false;
       const sinceMs = Math.min(dueAtMs, this.#clock.monotonicMs());
-      for (const { id } of messages) pending?.set(id, sinceMs);
-      await this.#client.send(messages);
-      for (const message of messages) meter.record(sinceMs, message.body.length);
+      for (const id of ids) pending?.set(id, sinceMs);
+      await Promise.all(ids.map((messageId) => this.#client.send(message, { messageId })));
+      for (const _ of ids) meter.record(sinceMs, sizeBytes);
       return true;
     });
     return meter.result();
@@ -175,17 +177,26 @@ export class Load {
     return !this.#stop.aborted;
   }
 
-  #message(sequence: number, body: Uint8Array): LoadMessage {
-    const id = this.#idPrefix + String(sequence).padStart(SEQUENCE_DIGITS, '0');
-    return { topic: this.#plan.topic, id, body, tag: 'mq-raft-bench' };
+  #idOf(sequence: number): string {
+    return this.#idPrefix + String(sequence).padStart(SEQUENCE_DIGITS, '0');
   }
 
-  #poll(count: number): Poll {
+  #receive(count: number): Promise<readonly ReceivedMessage[]> {
     const { consumerGroup: group, topic } = this.#plan;
-    return { group, topic, count, invisibleMs: INVISIBLE_MS, waitMs: POLL_MS };
+    return this.#client.receive({
+      group,
+      topic,
+      count,
+      invisibleMs: INVISIBLE_MS,
+      waitMs: POLL_MS,
+    });
   }
 
-  async #acknowledge(messages: readonly Delivery[]): Promise<void> {
-    if (messages.length > 0) await this.#client.acknowledge(this.#poll(messages.length), messages);
+  /** A message whose delivery has expired comes again, and counts as a duplicate. */
+  async #acknowledge(messages: readonly ReceivedMessage[]): Promise<void> {
+    const unlessExpired = (error: unknown): void => {
+      if (!(error instanceof MessagingError && error.reason === 'expired')) throw error;
+    };
+    await Promise.all(messages.map((message) => message.ack().catch(unlessExpired)));
   }
 }

@@ -6,8 +6,8 @@
 import type { Duplex } from 'node:stream';
 import type { AdminClient } from '../../client/admin-client.ts';
 import type { BackupNodeClient } from '../../client/backup-client.ts';
-import type { LoadClient, LoadTarget } from '../../client/load/load-client.ts';
 import type { LoaderPlan, RemoteLoader } from '../../client/load/loader.ts';
+import type { ClientTarget, MessagingClient } from '../../client/messaging/messaging-client.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import type { VerifyClient } from '../../client/verify-client.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -123,8 +123,8 @@ export interface CliEnvironment {
   openAdmin(target: Target, timeoutMs: number, group: string | null): AdminClient;
   /** Which of these cluster keys a name server accepts. Rejects with NameServerUnavailable. */
   askKeys(address: string, fingerprints: readonly string[], timeoutMs: number): Promise<KeysKnown>;
-  /** The caller closes the client. */
-  openLoadClient(target: LoadTarget): LoadClient;
+  /** The client for applications, with the TLS and credentials of this process. The caller closes it. */
+  openMessaging(target: ClientTarget): MessagingClient;
   readonly processes: Processes;
   /** The caller closes the client. @param raftAddress the address of a node */
   openBackupNode(raftAddress: string, name: string): BackupNodeClient;

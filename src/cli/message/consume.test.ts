@@ -1,7 +1,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { answered, failed, MemoryTerminal } from '../../../test/cli/memory-environment.ts';
+import { answered, failed, MemoryTerminal, routing } from '../../../test/cli/memory-environment.ts';
 import { QueueOffset } from '../../base/units.ts';
 import type { BrokerReply, BrokerRequest, DeliveredMessage } from '../../protocol/broker-api.ts';
 import { Interrupted } from '../invocation/environment.ts';
@@ -42,13 +42,14 @@ function progressOf(hasMessage: boolean): BrokerReply {
 /** Hands out the messages once, and says ok to every acknowledgement. */
 function handingOut(...messages: DeliveredMessage[]) {
   const left = [...messages];
-  return (request: BrokerRequest): BrokerReply => {
+  const answer = (request: BrokerRequest): BrokerReply => {
     if (request.kind === 'ack')
       return answered({ kind: 'acked', outcomes: request.handles.map(() => 'ok') });
     if (request.kind === 'queueProgress') return progressOf(left.length > 0);
     if (request.kind !== 'receive') return failed('topicNotFound', 'neither receive nor ack');
     return answered({ kind: 'received', messages: left.splice(0, request.batchSize) });
   };
+  return (request: BrokerRequest) => routing(answer)(request, 'n1:raft');
 }
 
 test('consume prints a message, acknowledges it and stops at --max', async () => {
@@ -140,7 +141,9 @@ test('consume creates a group that does not exist and says so', async () => {
       exists = true;
       return answered({ kind: 'groupPut', created: true });
     }
-    return exists ? serve(request) : failed('groupNotFound', 'No group demo');
+    return exists || request.kind !== 'receive'
+      ? serve(request)
+      : failed('groupNotFound', 'No group demo');
   });
   equal(await terminal.run('consume', 'orders', '--group', 'demo', '--max', '1'), 0);
   match(terminal.stderr.text, /^consumer group demo did not exist and was created\n/);

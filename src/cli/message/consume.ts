@@ -4,12 +4,9 @@
  */
 
 import { type Command, Option } from 'commander';
-import {
-  type AckOutcome,
-  BrokerError,
-  type DeliveredMessage,
-  type MessageFilter,
-} from '../../protocol/broker-api.ts';
+import type { ReceivedMessage } from '../../client/messaging/messages.ts';
+import type { MessagingClient } from '../../client/messaging/messaging-client.ts';
+import { MessagingError } from '../../client/messaging/messaging-error.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { Interrupted } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
@@ -21,8 +18,8 @@ import {
 } from '../invocation/invocation.ts';
 import { plural } from '../output/text.ts';
 import { type Waiting, waitingFor } from './backlog-check.ts';
-import { expandedBody } from './body.ts';
-import { messageJson, messageText } from './message-output.ts';
+import { messageJson, messageText, type ShownMessage } from './message-output.ts';
+import { withMessaging } from './messaging.ts';
 
 const BATCH_SIZE_MAX = 32;
 const LONG_POLL_MS = 10_000;
@@ -75,23 +72,26 @@ export function addConsumeCommand(program: Command, run: Run): Command {
     );
 }
 
-/** `'*'` or no expression selects all messages. */
-function parseTags(expression: string | undefined): readonly string[] {
-  if (expression === undefined || expression.trim() === '*') return [];
-  const tags = expression.split('||').map((tag) => tag.trim());
-  if (tags.some((tag) => tag === '')) {
-    throw usageError(`--tag '${expression}' has an empty part`, "for example 'paid || refund'");
-  }
-  return tags;
-}
-
 async function consume(
   invocation: Invocation,
   topic: string,
   options: ConsumeOptions,
 ): Promise<CliExit> {
-  const filter: MessageFilter =
-    options.sql === undefined ? { tags: parseTags(options.tag) } : { sql: options.sql };
+  if (options.tag?.split('||').some((tag) => tag.trim() === ''))
+    throw usageError(`--tag '${options.tag}' has an empty part`, "for example 'paid || refund'");
+  return withMessaging(invocation, { topic }, async ({ hasTopic, mq }) => {
+    // The client's query for a route would create the topic.
+    if (!hasTopic) await invocation.client().topicDescribe(topic, { signal: invocation.signal });
+    return consumeThrough(mq, invocation, topic, options);
+  });
+}
+
+async function consumeThrough(
+  mq: MessagingClient,
+  invocation: Invocation,
+  topic: string,
+  options: ConsumeOptions,
+): Promise<CliExit> {
   const max = options.max ?? Number.POSITIVE_INFINITY;
   const { clock } = invocation.environment;
   let lastAtMs = clock.monotonicMs();
@@ -105,8 +105,7 @@ async function consume(
       const waitMs = Math.min(options.untilEmpty === true ? EMPTY_AFTER_MS : LONG_POLL_MS, leftMs);
       // Batches start small, because a reader such as `head` may leave after a few lines.
       const batchSize = Math.min(BATCH_SIZE_MAX, max - count, Math.max(1, count));
-      const asked = { topic, filter, batchSize, waitMs, options };
-      const messages = await receive(invocation, asked);
+      const messages = await receive(mq, invocation, { topic, batchSize, waitMs, options });
       if (messages.length === 0 && options.untilEmpty === true) {
         const waiting = await waitingFor(invocation, options.group, topic);
         if (waiting.brokerGroups.length === 0) break;
@@ -115,7 +114,7 @@ async function consume(
         if (clock.monotonicMs() - lastAtMs >= WITHHELD_MS_MAX) throw withheld(count, waiting);
       }
       if (messages.length === 0) continue;
-      await printAndAck(invocation, messages, { ...options, topic });
+      await printAndAck(invocation, messages);
       count += messages.length;
       lastAtMs = clock.monotonicMs();
     }
@@ -140,72 +139,81 @@ function withheld(count: number, { brokerGroups }: Waiting): CliError {
 
 interface Asked {
   readonly topic: string;
-  readonly filter: MessageFilter;
   readonly batchSize: number;
   readonly waitMs: number;
   readonly options: ConsumeOptions;
 }
 
-async function receive(invocation: Invocation, asked: Asked): Promise<readonly DeliveredMessage[]> {
-  const { environment, signal } = invocation;
-  const { group, invisible } = asked.options;
-  const request = {
+async function receive(
+  mq: MessagingClient,
+  invocation: Invocation,
+  asked: Asked,
+): Promise<readonly ReceivedMessage[]> {
+  const { signal } = invocation;
+  const { group, invisible, sql, tag } = asked.options;
+  const poll = {
     group,
     topic: asked.topic,
-    filter: asked.filter,
-    batchSize: asked.batchSize,
+    ...(sql === undefined ? { tag: tag ?? '*' } : { sql }),
+    count: asked.batchSize,
     invisibleMs: invisible,
-    autoRenew: false,
     waitMs: Math.ceil(asked.waitMs),
-    clientId: environment.clientId,
-    attemptId: environment.newId(),
+    signal,
   };
   try {
-    return await invocation.client().receive(request, { signal });
+    return await mq.receive(poll);
   } catch (error) {
-    if (!(error instanceof BrokerError) || error.code !== 'groupNotFound') throw error;
+    if (!(error instanceof MessagingError) || error.reason !== 'groupNotFound') throw error;
     await invocation.client().groupPut(group, MAX_ATTEMPTS, { signal });
     invocation.note(`consumer group ${group} did not exist and was created`);
-    return await invocation.client().receive(request, { signal });
+    return await mq.receive(poll);
   }
 }
 
-const VERDICTS: Readonly<Record<AckOutcome | 'unanswered', string>> = {
+const VERDICTS = {
   ok: 'acked',
-  staleHandle: 'not acked: it was delivered again meanwhile',
-  invalidHandle: 'not acked: the broker does not know the handle',
+  expired: 'not acked: it was delivered again meanwhile',
   unanswered: 'not acknowledged: it will be redelivered',
 };
 
 /** In a table, the verdict ends the last line of the batch. */
 async function printAndAck(
   invocation: Invocation,
-  messages: readonly DeliveredMessage[],
-  { group, topic }: { readonly group: string; readonly topic: string },
+  messages: readonly ReceivedMessage[],
 ): Promise<void> {
-  const { note, output, paint, print, signal } = invocation;
+  const { note, output, paint, print } = invocation;
   const isTable = output === 'table';
   const { stdout } = invocation.environment;
   const columns = stdout.isTty ? stdout.columns : null;
   const texts = messages.map((message) => {
-    const body = expandedBody(message);
-    return isTable ? messageText(message, body, paint, columns) : messageJson(message, body);
+    const [shown, { body }] = [shownOf(message), message];
+    return isTable ? messageText(shown, body, paint, columns) : messageJson(shown, body);
   });
   print(texts.join(isTable ? '\n' : ''));
-  let outcomes: readonly AckOutcome[] = [];
+  const outcomes: (keyof typeof VERDICTS)[] = [];
   try {
     await stdout.drained();
-    const handles = messages.map(({ handle }) => handle);
-    outcomes = await invocation.client().ack({ group, topic, handles }, { signal });
+    const ends = await Promise.allSettled(messages.map((message) => message.ack()));
+    for (const end of ends) {
+      const isExpired = end.status === 'rejected' && end.reason?.reason === 'expired';
+      if (end.status === 'rejected' && !isExpired) throw end.reason;
+      outcomes.push(isExpired ? 'expired' : 'ok');
+    }
   } finally {
     const verdictAt = (at: number) => VERDICTS[outcomes[at] ?? 'unanswered'];
     const isAlone = isTable && messages.length === 1;
     const ackedCount = outcomes.filter((outcome) => outcome === 'ok').length;
     if (isTable)
       print(`  ${paint(`(${isAlone ? verdictAt(0) : `${ackedCount} acked`})`, 'dim')}\n`);
-    for (const [at, { messageId }] of messages.entries())
-      if (!isAlone && outcomes[at] !== 'ok') note(`${messageId} ${verdictAt(at)}`);
+    for (const [at, { id }] of messages.entries())
+      if (!isAlone && outcomes[at] !== 'ok') note(`${id} ${verdictAt(at)}`);
   }
+}
+
+function shownOf(message: ReceivedMessage): ShownMessage {
+  const { id: messageId, properties: userProperties, sentAt, storedAt } = message;
+  const times = { bornTimestampMs: sentAt.getTime(), storeTimestampMs: storedAt.getTime() };
+  return { ...message, ...times, messageId, userProperties };
 }
 
 function outOfTime(invocation: Invocation, count: number, max: number | undefined): CliError {

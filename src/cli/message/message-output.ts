@@ -1,5 +1,6 @@
 /** Messages sent and received, as text and as JSON. */
-import type { DeliveredMessage, SendReceipt } from '../../protocol/broker-api.ts';
+import type { Receipt } from '../../client/messaging/messages.ts';
+import type { DeliveredMessage } from '../../protocol/broker-api.ts';
 import { jsonLine } from '../output/json.ts';
 import { durationText, type Paint, plural, printable } from '../output/text.ts';
 import { displayWidth, prefixWithin } from '../output/width.ts';
@@ -8,37 +9,46 @@ const ACKED = '(32 acked)';
 /** A body is never truncated below this length, even if the line wraps. */
 const BODY_LENGTH_MIN = 32;
 
-export function receiptText(
-  topic: string,
-  receipt: SendReceipt,
-  tookMs: number,
-  paint: Paint,
-): string {
-  const { brokerGroup, recallHandle } = receipt;
+export type ShownMessage = Pick<
+  DeliveredMessage,
+  | 'topic'
+  | 'messageId'
+  | 'keys'
+  | 'tag'
+  | 'userProperties'
+  | 'attempt'
+  | 'queueId'
+  | 'bornTimestampMs'
+  | 'storeTimestampMs'
+> & { readonly queueOffset: number };
+
+export function receiptText(receipt: Receipt, tookMs: number, paint: Paint): string {
+  const { brokerGroup, recallHandle, topic } = receipt;
   const parts = [
     paint('SEND_OK', 'good'),
     // A delayed message has no queue position until it is due.
-    paint(recallHandle === undefined ? placeText(topic, receipt) : `${topic} later`, 'accent'),
-    ...(brokerGroup === undefined ? [] : [`in ${brokerGroup}`]),
+    paint(recallHandle === null ? placeText(topic, receipt) : `${topic} later`, 'accent'),
+    ...(brokerGroup === null ? [] : [`in ${brokerGroup}`]),
     `msgId=${receipt.messageId}`,
     durationText(tookMs),
   ];
-  if (receipt.duplicate) parts.push('(duplicate: this is the original receipt)');
-  const recall = recallHandle === undefined ? '' : `recall handle  ${recallHandle}\n`;
+  if (receipt.isDuplicate) parts.push('(duplicate: this is the original receipt)');
+  const recall = recallHandle === null ? '' : `recall handle  ${recallHandle}\n`;
   return `${parts.join('  ')}\n${recall}`;
 }
 
-export function receiptJson(topic: string, receipt: SendReceipt, tookMs: number): string {
+/** A node of 0.6.0 tells neither the queue nor the physical offset. */
+export function receiptJson(receipt: Receipt, tookMs: number): string {
   return jsonLine({
     kind: 'sent',
-    topic,
-    brokerGroup: receipt.brokerGroup,
+    topic: receipt.topic,
+    brokerGroup: receipt.brokerGroup ?? undefined,
     messageId: receipt.messageId,
     queueId: receipt.queueId,
     queueOffset: String(receipt.queueOffset),
-    physicalOffset: String(receipt.physicalOffset),
-    duplicate: receipt.duplicate,
-    recallHandle: receipt.recallHandle,
+    physicalOffset: receipt.physicalOffset?.toString() ?? null,
+    duplicate: receipt.isDuplicate,
+    recallHandle: receipt.recallHandle ?? undefined,
     tookMs: rounded(tookMs),
   });
 }
@@ -93,7 +103,7 @@ export function sendSummaryJson(summary: SendSummary): string {
  * @param columns width of the line; null: bodies are not truncated
  */
 export function messageText(
-  message: DeliveredMessage,
+  message: ShownMessage,
   body: Uint8Array,
   paint: Paint,
   columns: number | null,
@@ -116,9 +126,9 @@ export function messageText(
 /** A message's position: `topic/queue@offset`. */
 function placeText(
   topic: string,
-  { queueId, queueOffset }: { readonly queueId: number; readonly queueOffset: number },
+  { queueId, queueOffset }: { readonly queueId: number | null; readonly queueOffset: number },
 ): string {
-  return `${topic}/${queueId}@${queueOffset}`;
+  return `${topic}/${queueId ?? '?'}@${queueOffset}`;
 }
 
 /** The start of a body, followed by its length. */
@@ -129,7 +139,7 @@ export function cut(text: string, room: number, { length }: Uint8Array): string 
   return `${prefixWithin(text, width - size.length)}${size}`;
 }
 
-export function messageJson(message: DeliveredMessage, body: Uint8Array): string {
+export function messageJson(message: ShownMessage, body: Uint8Array): string {
   return jsonLine({
     kind: 'message',
     topic: message.topic,

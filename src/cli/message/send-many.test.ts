@@ -18,7 +18,7 @@ test('lines go in batches and keep their order; a refused one is named after tho
   };
   notEqual(await terminal.run('send', 't', '@in', '--each', 'json'), 0);
   match(terminal.stderr.text, /290 messages were sent before this/);
-  deepEqual(sizes.slice(0, 4), [128, 128, 44, 1]);
+  deepEqual(sizes.slice(0, 4), [128, 128, 44, 22]);
   await terminal.run('consume', 't', '--group', 'g', '--until-empty', '-o', 'json');
   deepEqual(terminal.stdout.text.match(/(?<="body":")m\d+/g), bodies.slice(0, 290));
   equal(fixture.replica.state.queueRange('t', 0).next, 290);
@@ -29,8 +29,8 @@ test('a bulk send waits for a quota as advised, even beyond its timeout', async 
   await terminal.run('topic', 'create', 't');
   const freeAtMs = terminal.clock.monotonicMs() + 3_000;
   let refusedCount = 0;
-  terminal.intercept = () => {
-    if (terminal.clock.monotonicMs() >= freeAtMs) return null;
+  terminal.intercept = ({ kind }) => {
+    if (kind !== 'send' || terminal.clock.monotonicMs() >= freeAtMs) return null;
     refusedCount++;
     const reason = { code: 'quotaRate', values: { waitMs: '3000' } };
     return { ...failed('quotaExceeded', 'Too fast.'), reason };

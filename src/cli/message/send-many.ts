@@ -2,24 +2,23 @@
 
 import { createHistogram } from 'node:perf_hooks';
 import { KIB } from '../../base/sizes.ts';
-import type { CallOptions } from '../../client/routing-client.ts';
+import type { MessagingClient } from '../../client/messaging/messaging-client.ts';
+import { MessagingError } from '../../client/messaging/messaging-error.ts';
 import { delay } from '../../io/pause.ts';
-import { BrokerError, type OutgoingMessage, type SendReceipt } from '../../protocol/broker-api.ts';
+import type { OutgoingMessage } from '../../protocol/broker-api.ts';
 import { textsLengthOf } from '../../protocol/message-contents.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Pace } from '../invocation/pace.ts';
 import { Progress } from '../invocation/progress.ts';
 import { plural } from '../output/text.ts';
-import { ClusterSender } from './cluster-sender.ts';
 import { type SendSummary, sendSummaryJson, sendSummaryText } from './message-output.ts';
 import type { SourceMessage } from './message-source.ts';
+import { brokerErrorOf, newMessageOf, withMessaging } from './messaging.ts';
 
 /** Further failures are only counted. */
 const REASONS_TOLD_MAX = 5;
-/** All lanes get the same retry delay, so their retries are spread out. */
-const QUOTA_RETRIES_PER_SECOND = 100;
-/** Bounds of one request. With a rate, `perSecondMin` keeps the flow even. */
+/** Bounds of the messages that are sent at once. With a rate, `perSecondMin` keeps the flow even. */
 export const BATCH = { countMax: 128, sizeBytesMax: 256 * KIB, perSecondMin: 100 } as const;
 
 export interface ManySends {
@@ -42,21 +41,28 @@ interface Tally {
   unknownCount: number;
 }
 
-export async function sendMany(invocation: Invocation, sends: ManySends): Promise<CliExit> {
+export function sendMany(invocation: Invocation, sends: ManySends): Promise<CliExit> {
+  const target = { topic: sends.topic, named: invocation.brokerGroup.brokerGroup };
+  return withMessaging(invocation, target, ({ mq }) => sendThrough(mq, invocation, sends));
+}
+
+async function sendThrough(
+  mq: MessagingClient,
+  invocation: Invocation,
+  sends: ManySends,
+): Promise<CliExit> {
   const { environment, output, paint, signal } = invocation;
   const { clock, stderr } = environment;
   const tally: Tally = { sentCount: 0, duplicateCount: 0, refusedCount: 0, unknownCount: 0 };
   const latencyUs = createHistogram();
   const reasons = new Map<string, number>();
   const pace = sends.perSecond === null ? null : new Pace(invocation, sends.perSecond);
-  const options = { signal, waitOut: quotaWaiter(invocation) };
-  const sender = new ClusterSender(invocation);
+  const send = senderOf(mq, invocation, { tally, reasons });
   let bodyBytes = 0;
   let startedCount = 0;
   const startedAtMs = clock.monotonicMs();
   const progress = new Progress(stderr, clock, () => progressText(tally, sends.count, reasons));
   const batches = batchesOf(sends);
-  const send = (batch: readonly OutgoingMessage[]) => sender.send(batch, options);
   const sendSerially = async (): Promise<void> => {
     while (!signal.aborted) {
       const { done, value: batch } = await batches.next();
@@ -65,7 +71,7 @@ export async function sendMany(invocation: Invocation, sends: ManySends): Promis
       startedCount += batch.length;
       for (const { body } of batch) bodyBytes += body.length;
       const atMs = clock.monotonicMs();
-      await tallySend(batch, send, tally, reasons);
+      await send(batch);
       latencyUs.record(Math.max(1, Math.round((clock.monotonicMs() - atMs) * 1000)));
     }
   };
@@ -99,24 +105,7 @@ export async function sendMany(invocation: Invocation, sends: ManySends): Promis
   return tally.refusedCount > 0 ? CLI_EXIT.refused : CLI_EXIT.ok;
 }
 
-function quotaWaiter(invocation: Invocation): NonNullable<CallOptions['waitOut']> {
-  const { environment, note, signal } = invocation;
-  const pace = new Pace(invocation, QUOTA_RETRIES_PER_SECOND);
-  let isTold = false;
-  return (error) => {
-    const { reason } = error;
-    if (reason?.code !== 'quotaRate') return null;
-    const waitMs = Number(reason.values['waitMs']);
-    if (!isTold) note(`slowing down: ${error.message}`);
-    isTold = true;
-    return delay(environment.clock, waitMs, signal).then(() => pace.take(1));
-  };
-}
-
-/**
- * A batch goes to one queue, so its messages have one message group and priority. The lanes share this generator, which
- * serialises concurrent calls of `next`.
- */
+/** The lanes share this generator, which serialises concurrent calls of `next`. */
 async function* batchesOf(sends: ManySends): AsyncGenerator<readonly OutgoingMessage[], void> {
   const pacedMax = (sends.perSecond ?? Number.POSITIVE_INFINITY) / BATCH.perSecondMin;
   const countMax = sends.isBatched ? Math.min(BATCH.countMax, pacedMax) : 1;
@@ -125,9 +114,7 @@ async function* batchesOf(sends: ManySends): AsyncGenerator<readonly OutgoingMes
     for (const own of read) {
       const message = sends.complete(own);
       const sizeBytes = message.body.length + textsLengthOf(message);
-      const [{ messageGroup, priority } = message] = batch;
-      const isAlike = messageGroup === message.messageGroup && priority === message.priority;
-      if (batch.length > 0 && (!isAlike || batchBytes + sizeBytes > BATCH.sizeBytesMax)) {
+      if (batch.length > 0 && batchBytes + sizeBytes > BATCH.sizeBytesMax) {
         yield batch;
         [batch, batchBytes] = [[], 0];
       }
@@ -140,30 +127,49 @@ async function* batchesOf(sends: ManySends): AsyncGenerator<readonly OutgoingMes
   }
 }
 
-/** Rejects on errors that every later message would hit too. */
-async function tallySend(
-  batch: readonly OutgoingMessage[],
-  send: (batch: readonly OutgoingMessage[]) => Promise<readonly SendReceipt[]>,
-  tally: Tally,
-  reasons: Map<string, number>,
-): Promise<void> {
-  try {
-    const receipts = await send(batch);
-    tally.sentCount += batch.length;
-    tally.duplicateCount += receipts.filter(({ duplicate }) => duplicate).length;
-  } catch (error) {
-    if (!(error instanceof BrokerError)) throw error;
-    if (error.code === 'timeout') tally.unknownCount += batch.length;
-    else if (error.code === 'busy' || error.code === 'standbyBehind')
-      tally.refusedCount += batch.length;
-    else if (batch.length === 1) throw error;
-    else {
-      // One message refuses its batch. Those before it are stored, as if each had been sent alone.
-      for (const message of batch) await tallySend([message], send, tally, reasons);
-      return;
+/**
+ * The result stores a batch in its order, and waits for a quota however long it takes. It rejects on errors that every later
+ * message would hit too, and on the refusal of one message, after storing those before it.
+ */
+function senderOf(
+  mq: MessagingClient,
+  { environment, note, signal }: Invocation,
+  { tally, reasons }: { readonly tally: Tally; readonly reasons: Map<string, number> },
+): (batch: readonly OutgoingMessage[]) => Promise<void> {
+  let isSlowed = false;
+  const onRetry = ({ message, status }: MessagingError): void => {
+    if (isSlowed || status?.reason !== 'quotaRate') return;
+    isSlowed = true;
+    note(`slowing down: ${message}`);
+  };
+  return async function send(batch): Promise<void> {
+    const options = { signal, onRetry, ...(batch.length > 1 && { order: 'input' }) };
+    const ends = await Promise.allSettled(
+      batch.map((each) => mq.send(newMessageOf(each), { ...options, messageId: each.messageId })),
+    );
+    for (const [at, end] of ends.entries()) {
+      if (end.status === 'fulfilled') {
+        tally.sentCount++;
+        if (end.value.isDuplicate) tally.duplicateCount++;
+        continue;
+      }
+      const own: unknown = end.reason;
+      if (!(own instanceof MessagingError)) throw own;
+      const failure =
+        own.reason === 'earlierFailed' && own.cause instanceof MessagingError ? own.cause : own;
+      if (failure.status?.reason === 'quotaRate' && !failure.isInDoubt) {
+        onRetry(failure);
+        await delay(environment.clock, Number(failure.status.values?.['waitMs']), signal);
+        return send(batch.slice(at));
+      }
+      const { code, message } = brokerErrorOf(failure);
+      if (code !== 'timeout' && code !== 'busy' && code !== 'standbyBehind') throw failure;
+      tally[
+        code === 'timeout' && (own === failure || own.isInDoubt) ? 'unknownCount' : 'refusedCount'
+      ]++;
+      reasons.set(message, (reasons.get(message) ?? 0) + 1);
     }
-    reasons.set(error.message, (reasons.get(error.message) ?? 0) + batch.length);
-  }
+  };
 }
 
 function progressText(

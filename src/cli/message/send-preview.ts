@@ -9,7 +9,7 @@ import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { jsonLine } from '../output/json.ts';
 import { plural } from '../output/text.ts';
-import { ClusterSender } from './cluster-sender.ts';
+import { holderFor } from './holder-choice.ts';
 import type { SourceMessage } from './message-source.ts';
 import type { ManySends } from './send-many.ts';
 
@@ -82,7 +82,7 @@ class SendChecks {
   /** @returns null if there are no brokers: scripts use the command to count */
   async #ask(messages: readonly OutgoingMessage[]) {
     const { client, note, signal } = this.#invocation;
-    const via = await new ClusterSender(this.#invocation).groupFor(this.#topic, '');
+    const via = await holderFor(this.#invocation, this.#topic, '');
     try {
       return await client().checkSends(this.#topic, messages, { signal, ...(via && { via }) });
     } catch (error) {

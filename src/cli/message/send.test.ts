@@ -1,11 +1,11 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { answered, failed, MemoryTerminal } from '../../../test/cli/memory-environment.ts';
+import { answered, failed, MemoryTerminal, routing } from '../../../test/cli/memory-environment.ts';
 import { PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import type { BrokerReply, BrokerRequest } from '../../protocol/broker-api.ts';
 
 function receiving(duplicate = false) {
-  return (request: BrokerRequest): BrokerReply => {
+  const answer = (request: BrokerRequest): BrokerReply => {
     if (request.kind === 'sendCheck')
       return answered({ kind: 'sendChecked', digests: request.messages.map(() => '') });
     if (request.kind !== 'send') return failed('topicNotFound', 'not a send');
@@ -18,6 +18,13 @@ function receiving(duplicate = false) {
     }));
     return answered({ kind: 'sent', receipts });
   };
+  return (request: BrokerRequest) => routing(answer)(request, 'n1:raft');
+}
+
+function messagesSent({ cluster }: MemoryTerminal) {
+  return cluster.calls.flatMap(({ call: { request } }) =>
+    request.kind === 'send' ? request.messages : [],
+  );
 }
 
 test('send prints SEND_OK with where the message is', async () => {
@@ -37,9 +44,7 @@ test('send prints SEND_OK with where the message is', async () => {
     0,
   );
   equal(terminal.stdout.text, 'SEND_OK  orders/2@7  msgId=ID1  0.00 ms\n');
-  const request = terminal.cluster.calls[0]?.call.request;
-  ok(request?.kind === 'send');
-  const [message] = request.messages;
+  const [message] = messagesSent(terminal);
   deepEqual(Buffer.from(message!.body).toString(), 'hello');
   deepEqual(
     [message!.tag, message!.keys, message!.userProperties],
@@ -64,7 +69,7 @@ test('send -o json gives 64-bit numbers as strings', async () => {
 });
 
 test('send to a topic that does not exist ends with 3 and the way out', async () => {
-  const terminal = new MemoryTerminal(() => failed('topicNotFound', 'No topic orders'));
+  const terminal = new MemoryTerminal(routing(() => failed('topicNotFound', 'No topic orders')));
   equal(await terminal.run('send', 'orders', 'hello'), 3);
   equal(
     terminal.stderr.text,
@@ -74,19 +79,20 @@ test('send to a topic that does not exist ends with 3 and the way out', async ()
 
 test('send without an answer ends with 6: the outcome is unknown', async () => {
   const terminal = new MemoryTerminal(receiving());
-  for (const node of ['n1', 'n2', 'n3']) terminal.cluster.down.add(`${node}:raft`);
+  terminal.cluster.answer = (request) => {
+    for (const node of ['n1', 'n2', 'n3']) terminal.cluster.down.add(`${node}:raft`);
+    return receiving()(request);
+  };
   equal(await terminal.run('send', 'orders', 'hello', '--timeout', '2s'), 6);
   match(terminal.stderr.text, /^waiting for an answer/);
   match(terminal.stderr.text, /error: send orders: outcome unknown, no answer in time/);
   match(terminal.stderr.text, /why: {3}No answer to send within 2000 ms after \d+ attempts/);
-  const ids = terminal.cluster.calls.map(({ call }) =>
-    call.request.kind === 'send' ? call.request.messages[0]?.messageId : '',
-  );
+  const ids = messagesSent(terminal).map(({ messageId }) => messageId);
   deepEqual([...new Set(ids)], ['ID1'], 'every retry has the id of the first');
 });
 
 test('send that was refused ends with 4: nothing is stored', async () => {
-  const terminal = new MemoryTerminal(() => failed('busy', '1024 proposals wait'));
+  const terminal = new MemoryTerminal(routing(() => failed('busy', '1024 proposals wait')));
   equal(await terminal.run('send', 'orders', 'hello', '--timeout', '500ms'), 4);
   match(terminal.stderr.text, /nothing was stored/);
 });
@@ -95,9 +101,7 @@ test('send --count gives each message an id and ends with a summary', async () =
   const terminal = new MemoryTerminal(receiving());
   const args = ['--count', '250', '--size', '10', '--in-flight', '8'];
   equal(await terminal.run('send', 'orders', 'abc', ...args), 0);
-  const messages = terminal.cluster.calls.map(({ call }) =>
-    call.request.kind === 'send' ? call.request.messages[0]! : null,
-  );
+  const messages = messagesSent(terminal);
   equal(new Set(messages.map((each) => each?.messageId)).size, 250);
   equal(Buffer.from(messages[0]!.body).toString(), 'abc.......');
   match(
@@ -111,9 +115,11 @@ test('send --count keeps at most the given number under way', async () => {
   let underWayMax = 0;
   const terminal = new MemoryTerminal(receiving());
   terminal.cluster.answer = async (request) => {
-    underWayMax = Math.max(underWayMax, ++underWay);
+    const count = request.kind === 'send' ? request.messages.length : 0;
+    underWay += count;
+    underWayMax = Math.max(underWayMax, underWay);
     await new Promise((resolve) => setImmediate(resolve));
-    underWay--;
+    underWay -= count;
     return receiving()(request);
   };
   equal(await terminal.run('send', 'orders', 'x', '--count', '40', '--in-flight', '5'), 0);
@@ -124,7 +130,8 @@ test('send --count counts messages of unknown outcome and ends with 6', async ()
   const terminal = new MemoryTerminal(receiving());
   let count = 0;
   const lost: BrokerReply = { kind: 'failure', code: 'timeout', message: 'No commit in time' };
-  terminal.cluster.answer = (request) => (++count > 3 ? lost : receiving()(request));
+  terminal.cluster.answer = (request) =>
+    request.kind === 'send' && ++count > 3 ? lost : receiving()(request);
   const args = ['--count', '4', '--in-flight', '1', '--timeout', '1s', '-o', 'json'];
   equal(await terminal.run('send', 'orders', 'x', ...args), 6);
   const summary = JSON.parse(terminal.stdout.text);
@@ -140,9 +147,7 @@ async function sentFrom(
   const terminal = new MemoryTerminal(receiving());
   for (const [path, parts] of inputs) terminal.inputs.set(path, parts);
   const exit = await terminal.run('send', 'orders', ...words);
-  const messages = terminal.cluster.calls.flatMap(({ call: { request } }) =>
-    request.kind === 'send' ? request.messages : [],
-  );
+  const messages = messagesSent(terminal);
   const bodies = messages.map(({ body }) => Buffer.from(body).toString());
   return { terminal, exit, messages, bodies };
 }
@@ -280,9 +285,7 @@ async function sentBytewise(inputs: Record<string, Buffer>, ...words: string[]) 
       [...bytes].map((byte) => Buffer.of(byte)),
     );
   const exit = await terminal.run('send', 'orders', ...words);
-  const messages = terminal.cluster.calls.flatMap(({ call: { request } }) =>
-    request.kind === 'send' ? request.messages : [],
-  );
+  const messages = messagesSent(terminal);
   return {
     exit,
     bodies: messages.map(({ body }) => Buffer.from(body).toString()),

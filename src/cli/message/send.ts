@@ -20,7 +20,6 @@ import {
   type Run,
 } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
-import { ClusterSender } from './cluster-sender.ts';
 import { receiptJson, receiptText } from './message-output.ts';
 import {
   BODY_SIZE_BYTES_MAX,
@@ -31,6 +30,7 @@ import {
   type SourceMessage,
   wholeOf,
 } from './message-source.ts';
+import { newMessageOf, withMessaging } from './messaging.ts';
 import { BATCH, sendMany } from './send-many.ts';
 import { previewSends } from './send-preview.ts';
 
@@ -234,15 +234,16 @@ function propertyOf(text: string): [string, string] {
 async function sendOne(invocation: Invocation, message: OutgoingMessage): Promise<CliExit> {
   const { environment, output, paint, signal } = invocation;
   const { clock, stderr } = environment;
+  const { messageId, topic } = message;
+  const target = { topic, named: invocation.brokerGroup.brokerGroup };
   const startedAtMs = clock.monotonicMs();
   const waiting = new Progress(stderr, clock, () => 'waiting for an answer ...');
-  const sending = new ClusterSender(invocation).send([message], { signal });
-  const receipt = (await sending.finally(() => waiting.stop()))[0]!; // one for each message
+  const receipt = await withMessaging(invocation, target, ({ mq, shown }) =>
+    mq.send(newMessageOf(message), { messageId, signal }).then(shown),
+  ).finally(() => waiting.stop());
   const tookMs = clock.monotonicMs() - startedAtMs;
   invocation.print(
-    output === 'json'
-      ? receiptJson(message.topic, receipt, tookMs)
-      : receiptText(message.topic, receipt, tookMs, paint),
+    output === 'json' ? receiptJson(receipt, tookMs) : receiptText(receipt, tookMs, paint),
   );
   return CLI_EXIT.ok;
 }

@@ -2,12 +2,14 @@ import { deepEqual, doesNotMatch, equal, match, ok, throws } from 'node:assert/s
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
-import type { LoadClient, LoadMessage } from '../../client/load/load-client.ts';
-import { Loader } from '../../client/load/loader.ts';
+import { type LoadClient, Loader } from '../../client/load/loader.ts';
+import type { NewMessage, ReceiveOptions } from '../../client/messaging/messages.ts';
 import { MessagingError } from '../../client/messaging/messaging-error.ts';
 import type { CliEnvironment } from '../invocation/environment.ts';
 import { runCli } from '../main.ts';
 import { commandsFor, readCommandsFile } from './faults/commands-file.ts';
+
+type LoadMessage = NewMessage & { readonly queueOffset: number };
 
 const COMMANDS = 'machines: [a, b, c]\nkill: off {host}\nrestore: on {host} {fault}\n';
 const SERVER = '--server mq:8081 --topics t --commands m.yaml --yes -o json';
@@ -49,8 +51,8 @@ class Scene extends MemoryTerminal {
 
   override environment(): CliEnvironment {
     const environment = super.environment();
-    const { clock, newId, processes } = environment;
-    const world = { clock, newId, client: this.#client(), busyShare: () => this.busyShare };
+    const { clock, processes } = environment;
+    const world = { clock, client: this.#client(), busyShare: () => this.busyShare };
     const startLoader: typeof processes.startLoader = (plan) => {
       const loader = new Loader(plan, world);
       return { ask: async (order) => loader.ask(order), close: async () => loader.close() };
@@ -60,39 +62,34 @@ class Scene extends MemoryTerminal {
 
   #client(): LoadClient {
     const { clock } = this;
-    const halves = new Map<string, LoadMessage>();
+    let queueOffset = 0;
     const requireUp = (isUp: boolean): void => {
       if (!isUp) throw new MessagingError(null, 'down');
     };
-    return {
-      send: async (messages, options) => {
-        requireUp(!this.isDown);
-        this.#recent.push(clock.monotonicMs());
-        while (this.#recent[0]! < clock.monotonicMs() - 100) this.#recent.shift();
-        requireUp(this.#recent.length <= 3 * this.capacity);
-        if (this.#recent.length > this.capacity)
-          await new Promise<void>((resolve) => clock.setTimer(500, resolve));
-        if (options?.isTransactional) halves.set(messages[0]!.id, messages[0]!);
-        else this.stored.push(...messages);
-        return '';
-      },
-      endTransaction: async ({ id }, _, decision) => {
-        if (decision === 'commit') this.stored.push(halves.get(id)!);
-      },
+    const send = async (message: NewMessage, work = async () => true) => {
+      requireUp(!this.isDown);
+      this.#recent.push(clock.monotonicMs());
+      while (this.#recent[0]! < clock.monotonicMs() - 100) this.#recent.shift();
+      requireUp(this.#recent.length <= 3 * this.capacity);
+      if (this.#recent.length > this.capacity)
+        await new Promise<void>((resolve) => clock.setTimer(500, resolve));
+      if (await work()) this.stored.push({ ...message, queueOffset: queueOffset++ });
+    };
+    const client = {
+      send: (message: NewMessage) => send(message),
+      transaction: send,
       answerTransactions: () => {},
-      receive: async ({ topic }) => {
+      receive: async ({ topic }: ReceiveOptions) => {
         requireUp(!this.isDown && (this.readsAfterKill || !this.commands.includes('off a')));
         const isDue = (it: LoadMessage) =>
           it.topic === topic && (it.deliverAt?.getTime() ?? 0) <= clock.wallMs();
         const due = this.stored.filter(isDue);
         this.stored = this.stored.filter((it) => !isDue(it));
-        return due.map(({ body, id, properties = {} }) => {
-          return { id, body: Buffer.from(body), properties, place: id, handle: '' };
-        });
+        return due.map((it) => ({ ...it, queueId: 0, attempt: 1, ack: async () => {} }));
       },
-      acknowledge: async (_, deliveries) => deliveries.map(() => true),
-      close: () => {},
+      close: async () => {},
     };
+    return client as unknown as LoadClient;
   }
 }
 

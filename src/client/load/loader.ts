@@ -6,10 +6,11 @@ import { setMaxListeners } from 'node:events';
 import { SECOND_MS } from '../../base/durations.ts';
 import type { Clock } from '../../io/clock.ts';
 import { pause } from '../../io/pause.ts';
+import type { NewMessage, ReceivedMessage } from '../messaging/messages.ts';
+import type { ClientTarget, MessagingClient } from '../messaging/messaging-client.ts';
 import { MessagingError } from '../messaging/messaging-error.ts';
 import { type Latencies, recordLatency } from './latencies.ts';
 import { type Finding, type FindingKind, Ledger, type SendOutcome } from './ledger.ts';
-import type { Delivery, LoadClient, LoadMessage, LoadTarget, Poll } from './load-client.ts';
 
 export const MESSAGE_TYPES = ['plain', 'ordered', 'delayed', 'transactional', 'keyed'] as const;
 export type MessageType = (typeof MESSAGE_TYPES)[number];
@@ -35,13 +36,20 @@ const ROLLBACK_EVERY = 4;
 /** Every second key is sent again after this many others, so that repeats span faults. */
 const REPEAT_DISTANCE = 50;
 const POLLER_COUNTS = { plain: 6, ordered: 2, delayed: 2, transactional: 2, keyed: 2 };
-const RECEIVE_COUNT = 32;
+const RECEIVE_COUNT = 256;
 /** A consumer that has caught up waits, so that its polls get batches. */
-const LINGER_MS = 50;
+const LINGER = { belowCount: 16, ms: 50 };
 const ERROR_PAUSE_MS = 200;
 const ID_PROPERTY = 'proveId';
 
-export interface LoaderPlan extends LoadTarget {
+export type LoadClient = Pick<
+  MessagingClient,
+  'send' | 'transaction' | 'answerTransactions' | 'receive' | 'close'
+>;
+
+export interface LoaderPlan extends ClientTarget {
+  /** The server is not mq-raft. */
+  readonly isForeign: boolean;
   /** Begins every id. Messages of other runs are consumed and ignored. */
   readonly runId: string;
   readonly topics: readonly { readonly type: MessageType; readonly name: string }[];
@@ -94,7 +102,6 @@ export type LoaderOrder = { readonly perSecond: number; readonly isOverload?: bo
 export interface LoaderWorld {
   readonly client: LoadClient;
   readonly clock: Clock;
-  readonly newId: () => string;
   readonly busyShare: () => number;
 }
 
@@ -122,7 +129,7 @@ export class Loader {
   readonly #topics: readonly Topic[];
   readonly #stop = new AbortController();
   readonly #freeGroups = Array.from({ length: MESSAGE_GROUP_COUNT }, (_, at) => `group-${at}`);
-  readonly #keysToRepeat: LoadMessage[] = [];
+  readonly #keysToRepeat: NewMessage[] = [];
   readonly #findingCounts: Partial<Record<FindingKind, number>> = {};
   readonly #examples: Finding[] = [];
   #sample = emptySample();
@@ -159,7 +166,7 @@ export class Loader {
     // mq-raft confirms a decision when it is stored. RocketMQ confirms it before, and asks again if it gets lost.
     const transactional = this.#topics.find(({ type }) => type === 'transactional');
     if (plan.isForeign && transactional !== undefined)
-      world.client.answerTransactions(transactional.name, ({ properties }) =>
+      world.client.answerTransactions([transactional.name], async ({ properties }) =>
         this.#decide(transactional, properties[ID_PROPERTY] ?? ''),
       );
   }
@@ -191,9 +198,9 @@ export class Loader {
     };
   }
 
-  close(): void {
+  close(): Promise<void> {
     this.#stop.abort();
-    this.#world.client.close();
+    return this.#world.client.close();
   }
 
   async #produce(): Promise<void> {
@@ -235,15 +242,14 @@ export class Loader {
   }
 
   async #sendNew({ ledger, name, type }: Topic): Promise<boolean> {
-    const { client, clock, newId } = this.#world;
+    const { client, clock } = this.#world;
     const sequence = ledger.counts.sent;
     const id = this.#idOf(type, sequence);
     const messageGroup = type === 'ordered' ? this.#freeGroups.shift() : undefined;
     // Both clocks count in whole milliseconds.
     const earliestAtMs = clock.monotonicMs() + DELAY_MS - this.#plan.clockSlackMs - 2;
     ledger.sending(id, { messageGroup, dueAtMs: type === 'delayed' ? earliestAtMs : undefined });
-    const message: LoadMessage = {
-      id: newId(),
+    const message: NewMessage = {
       topic: name,
       body: this.#bodyOf(id),
       properties: { [ID_PROPERTY]: id },
@@ -255,13 +261,12 @@ export class Loader {
       this.#sample.troubleCount++;
       if (type !== 'keyed') ledger.retrying(id);
     };
-    const isTransactional = type === 'transactional';
     const isAborted = isRolledBack(type, sequence);
-    const isAnswered = await this.#succeeds(async () => {
-      const transactionId = await client.send([message], { isTransactional, onRetry });
-      if (isTransactional)
-        await client.endTransaction(message, transactionId, isAborted ? 'rollback' : 'commit');
-    });
+    const isAnswered = await this.#succeeds(() =>
+      type === 'transactional'
+        ? client.transaction(message, async () => !isAborted, { onRetry })
+        : client.send(message, { onRetry }),
+    );
     const outcome: SendOutcome = isAnswered ? 'acknowledged' : 'unknown';
     // Nobody ever commits an aborted message, so it must not come even if its rollback got no answer.
     ledger.answered(id, isAborted ? 'aborted' : outcome);
@@ -273,9 +278,8 @@ export class Loader {
 
   /** Sends as an application does after its restart: the same key and contents, with a new message id. */
   async #repeatKey(): Promise<boolean> {
-    const { client, newId } = this.#world;
-    const repeats = this.#keysToRepeat.splice(0, 1).map((first) => ({ ...first, id: newId() }));
-    const isAnswered = await this.#succeeds(() => client.send(repeats));
+    const first = this.#keysToRepeat.shift()!; // there are more than REPEAT_DISTANCE
+    const isAnswered = await this.#succeeds(() => this.#world.client.send(first));
     if (isAnswered) this.#repeatCount++;
     return isAnswered;
   }
@@ -289,39 +293,50 @@ export class Loader {
   }
 
   async #consume(topic: Topic): Promise<void> {
-    const { invisibleMs, pollMs: waitMs } = this.#plan;
-    const { name } = topic;
-    const poll = { topic: name, group: name, count: RECEIVE_COUNT, waitMs, invisibleMs };
     while (!this.#stop.signal.aborted) {
       let pauseMs = ERROR_PAUSE_MS;
       await this.#succeeds(async () => {
-        pauseMs = (await this.#poll(topic, poll)) < RECEIVE_COUNT / 2 ? LINGER_MS : 0;
+        pauseMs = (await this.#poll(topic)) < LINGER.belowCount ? LINGER.ms : 0;
       });
       if (pauseMs > 0) await pause(this.#world.clock, pauseMs, this.#stop.signal);
     }
   }
 
-  /** @returns how many messages came */
-  async #poll(topic: Topic, poll: Poll): Promise<number> {
+  /** The ledger needs to know when each poll began, which `consume` does not tell. @returns how many messages came */
+  async #poll(topic: Topic): Promise<number> {
     const { client, clock } = this.#world;
+    const { invisibleMs, isForeign, pollMs: waitMs, runId } = this.#plan;
+    const { ledger, name } = topic;
     const askedAtMs = clock.monotonicMs();
-    const deliveries = await client.receive(poll);
+    const messages = await client.receive({
+      topic: name,
+      group: name,
+      count: RECEIVE_COUNT,
+      waitMs,
+      invisibleMs,
+    });
     const atMs = clock.monotonicMs();
     topic.polledAtMs = atMs;
-    if (deliveries.length === 0) return 0;
-    const idOf = ({ id, properties }: Delivery): string => properties[ID_PROPERTY] ?? id;
-    for (const delivery of deliveries) {
-      const id = idOf(delivery);
-      if (this.#plan.isForeign && !id.startsWith(this.#plan.runId)) continue;
-      const isIntact = this.#bodyOf(id).equals(delivery.body);
-      topic.ledger.delivered(id, { place: delivery.place, askedAtMs, atMs, isIntact });
-      this.#sample.deliveryCount++;
-    }
-    const confirmations = await client.acknowledge(poll, deliveries);
-    for (const [at, delivery] of deliveries.entries())
-      if (confirmations[at])
-        topic.ledger.confirmed(idOf(delivery), delivery.place, clock.monotonicMs());
-    return deliveries.length;
+    const take = (message: ReceivedMessage): Promise<unknown> => {
+      const id = message.properties[ID_PROPERTY] ?? message.id;
+      // RocketMQ delivers again from a retry topic, with the offsets of that topic.
+      const place =
+        isForeign && message.attempt > 1 ? null : `${message.queueId}@${message.queueOffset}`;
+      if (!isForeign || id.startsWith(runId)) {
+        ledger.delivered(id, {
+          place,
+          askedAtMs,
+          atMs,
+          isIntact: this.#bodyOf(id).equals(message.body),
+        });
+        this.#sample.deliveryCount++;
+      }
+      return this.#succeeds(() =>
+        message.ack().then(() => ledger.confirmed(id, place, clock.monotonicMs())),
+      );
+    };
+    await Promise.all(messages.map(take));
+    return messages.length;
   }
 
   async #succeeds(work: () => Promise<unknown>): Promise<boolean> {

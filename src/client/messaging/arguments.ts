@@ -4,7 +4,8 @@
  */
 import { type Members, unknownMembers } from '../../base/unknown-members.ts';
 import { MESSAGE_MEMBERS } from '../../protocol/message/message-members.ts';
-import type { NewMessage, ReceiveOptions } from './messages.ts';
+import type { ConsumeOptions, NewMessage, ReceiveOptions } from './messages.ts';
+import { nameOf, type Topic, type TypedTopic } from './typed-topics.ts';
 
 export type Warn = (text: string) => void;
 
@@ -14,12 +15,19 @@ const NUMBER_MAX = 2 ** 31 - 1;
 const MESSAGE: Members = {
   ...MESSAGE_MEMBERS,
   topic: [],
+  liteTopic: [],
   // A received message can be sent on as it is.
   id: [],
   sentAt: [],
   attempt: [],
   ack: [],
   comeAgainAfter: [],
+  deadLetter: [],
+  deadLetterOf: [],
+  value: [],
+  queueId: [],
+  queueOffset: [],
+  storedAt: [],
 };
 
 const SUBSCRIPTION: Members = {
@@ -27,6 +35,7 @@ const SUBSCRIPTION: Members = {
   group: ['consumerGroup'],
   signal: [],
   concurrency: [],
+  liteTopics: [],
   tag: ['filter', 'filterExpression', 'expression', 'subExpression'],
   sql: ['sql92'],
   count: ['batchSize', 'maxMessageNum'],
@@ -34,35 +43,61 @@ const SUBSCRIPTION: Members = {
   invisibleMs: ['invisible', 'invisibleDuration', 'invisibleTime'],
 };
 
-/** Null counts as absent, and a single key need not be in a list. @throws TypeError */
-export function checkedMessage(message: NewMessage, warn: Warn): NewMessage {
+/** Null counts as absent, and a single key need not be in a list. The value for a typed topic becomes JSON. @throws TypeError */
+export function checkedMessage(message: NewMessage<Topic>, warn: Warn): NewMessage {
   checkMembers('a message', message, MESSAGE, warn);
-  const { topic, body, tag, keys, properties, messageGroup, deliverAt, priority } = message;
+  const { tag, keys, properties, messageGroup, liteTopic, deliverAt, priority } = message;
   const { onceKey, onceSince } = message;
-  const isBytes = body instanceof Uint8Array || isByteList(body);
-  if (typeof body !== 'string' && !isBytes) throw wrong('body', 'a string or a Uint8Array', body);
-  return {
-    topic: checkedText('topic', topic),
+  const topic = checkedTopic(message.topic);
+  const body = typeof topic === 'string' ? message.body : JSON.stringify(message.body);
+  if (typeof body !== 'string' && !isBytes(body))
+    throw wrong(
+      'body',
+      typeof topic === 'string' ? 'a string or a Uint8Array' : 'a JSON value',
+      body,
+    );
+  // No spreads: this runs for every message, and V8 builds such a literal on a slow path.
+  const checked: { -readonly [Name in keyof NewMessage]: NewMessage[Name] } = {
+    topic: nameOf(topic),
     body,
-    ...(tag != null && { tag: checkedText('tag', tag) }),
-    ...(keys != null && { keys: checkedTexts('keys', keys) }),
-    ...(properties != null && { properties: checkedProperties(properties) }),
-    ...(messageGroup != null && { messageGroup: checkedText('messageGroup', messageGroup) }),
-    ...(deliverAt != null && { deliverAt: checkedDate('deliverAt', deliverAt) }),
-    ...(onceKey != null && { onceKey: checkedText('onceKey', onceKey) }),
-    ...(onceSince != null && { onceSince: checkedDate('onceSince', onceSince) }),
-    ...(priority != null && { priority: checkedPriority(priority) }),
   };
+  if (tag != null) checked.tag = checkedText('tag', tag);
+  if (keys != null) checked.keys = checkedTexts('keys', keys);
+  if (properties != null) checked.properties = checkedProperties(properties);
+  if (messageGroup != null) checked.messageGroup = checkedText('messageGroup', messageGroup);
+  if (liteTopic != null) checked.liteTopic = checkedText('liteTopic', liteTopic);
+  if (deliverAt != null) checked.deliverAt = checkedDate('deliverAt', deliverAt);
+  if (onceKey != null) checked.onceKey = checkedText('onceKey', onceKey);
+  if (onceSince != null) checked.onceSince = checkedDate('onceSince', onceSince);
+  if (priority != null) checked.priority = checkedPriority(priority);
+  return checked;
+}
+
+/** One topic is a list of one. @throws TypeError */
+export function checkedTopics(given: unknown): readonly Topic[] {
+  const topics = (Array.isArray(given) ? given : [given]).map(checkedTopic);
+  if (topics.length === 0) throw new TypeError('The list of topics is empty');
+  if (new Set(topics.map(nameOf)).size < topics.length)
+    throw new TypeError('A topic is listed twice');
+  return topics;
+}
+
+function checkedTopic(topic: unknown): Topic {
+  if (typeof topic === 'string') return topic;
+  const { name, schema } = Object(topic) as Partial<TypedTopic>;
+  if (typeof name === 'string' && typeof schema?.['~standard']?.validate === 'function')
+    return { name, schema };
+  throw wrong('topic', 'a string, or { name, schema } with a Standard Schema', topic);
 }
 
 /** @throws TypeError */
 export function checkSubscription(
-  options: ReceiveOptions & { readonly concurrency?: number },
+  options: ConsumeOptions<Topic> & Omit<ReceiveOptions, 'topic'>,
   warn: Warn,
 ): void {
   checkMembers('a subscription', options, SUBSCRIPTION, warn);
   const { topic, group, tag, sql, count, concurrency, waitMs, invisibleMs } = options;
-  checkedText('topic', topic);
+  checkedTopics(topic);
   checkedText('group', group);
   if (tag != null) checkedText('tag', tag);
   if (sql != null) checkedText('sql', sql);
@@ -127,7 +162,7 @@ function numberOf(value: unknown): number {
   return isNumeric ? Number(value) : Number.NaN;
 }
 
-function isByteList(value: unknown): boolean {
+function isBytes(value: unknown): value is Uint8Array {
   const isByte = (each: unknown): boolean => typeof each === 'number' && (each & 0xff) === each;
   // Under a test runner with its own realm, a Buffer is not an instance of this Uint8Array.
   if (ArrayBuffer.isView(value)) return Reflect.get(value, 'BYTES_PER_ELEMENT') === 1;

@@ -30,17 +30,16 @@ async function asked(decide: () => Promise<Decision>) {
   const decisions: string[] = [];
   const answers = new TransactionAnswers({
     clock: new ManualClock(),
-    routes: {
-      placesOf: async () => [{ address: 'a:1', queue: {} as never }],
-      channelTo: () => channel as unknown as NodeChannel,
-    },
-    end: async (_about, transactionId, decision) => {
+    clientId: 'c',
+    topics: ['pay'],
+    decide,
+    channelsOf: async () => [channel as unknown as NodeChannel],
+    end: async ({ transactionId }, decision) => {
       decisions.push(`${transactionId} ${decision}`);
     },
-    warn: (text) => failures.push(text),
-    onDecideError: (error, { id }) => failures.push(`${id}: ${error}`),
+    report: ({ cause, message }) =>
+      failures.push(`${/message (\w+)/.exec(message)?.[1]}: ${cause}`),
   });
-  answers.begin(['pay'], decide);
   await new Promise(setImmediate);
   conversation.askAbout('m');
   await new Promise(setImmediate);

@@ -1,133 +1,107 @@
 /** Answers transaction checks from any node. */
-import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../io/clock.ts';
-import type { WireMessage } from '../../protocol/grpc-v2/types.ts';
+import { CLIENT_TYPE } from '../../protocol/grpc-v2/enums.ts';
+import { CALLS } from './limits.ts';
 import { contentOf, type MessageContent } from './messages.ts';
-import { isTransient, MessagingError, messagingErrorOf } from './messaging-error.ts';
-import type { Routes } from './routes.ts';
+import { isTransient, MessagingError, messagingErrorOf, textOf } from './messaging-error.ts';
+import type { Channel } from './node-channel.ts';
+import { expectMessagingError } from './routes.ts';
+import { type Command, Session } from './session.ts';
 
 /** `later`: the outcome is not known yet; the broker will check again. */
 export type Decision = 'commit' | 'rollback' | 'later';
 
-type Decide = (message: MessageContent) => Promise<Decision>;
-type OnDecideError = (error: unknown, message: MessageContent) => void;
-type End = (
-  about: { readonly topic: string; readonly messageId: string },
-  transactionId: string,
-  decision: 'commit' | 'rollback',
-) => Promise<void>;
-
-interface Question {
-  readonly recoverOrphanedTransactionCommand: {
-    readonly message: WireMessage | null;
-    readonly transactionId: string;
-  } | null;
-}
-
-type Conversation = ClientDuplexStream<object, Question>;
-
 const DECISIONS: readonly Decision[] = ['commit', 'rollback', 'later'];
-const PRODUCER = 1;
-/** How often to discover nodes, reopen broken streams and send heartbeats. Brokers forget silent clients. */
-const POLL_PERIOD_MS = 10_000;
 
 export interface TransactionAnswersOptions {
-  readonly routes: Pick<Routes, 'placesOf' | 'channelTo'>;
   readonly clock: Clock;
-  readonly end: End;
-  /** Called when the application's `decide` throws. */
-  readonly onDecideError: OnDecideError;
-  /** Called for a refusal that a retry cannot fix. */
-  readonly warn: (text: string) => void;
+  readonly clientId: string;
+  readonly topics: readonly string[];
+  readonly channelsOf: (topic: string) => Promise<readonly Channel[]>;
+  readonly decide: (message: MessageContent) => Promise<Decision>;
+  readonly end: (
+    half: { readonly topic: string; readonly messageId: string; readonly transactionId: string },
+    decision: 'commit' | 'rollback',
+  ) => Promise<void>;
+  readonly report: (error: MessagingError) => void;
 }
 
 export class TransactionAnswers {
   readonly #options: TransactionAnswersOptions;
-  /** The conversation with each node, by address. */
-  readonly #conversations = new Map<string, Conversation>();
+  readonly #session: Session;
   #timer: Timer | null = null;
   #isClosed = false;
 
   constructor(options: TransactionAnswersOptions) {
+    const { clientId, clock, topics } = options;
+    const clientType = CLIENT_TYPE.producer;
+    const settings = { clientType, publishing: { topics: topics.map((name) => ({ name })) } };
+    const onCommand = (command: Command): void => void this.#answer(command);
     this.#options = options;
-  }
-
-  begin(topics: readonly string[], decide: Decide): void {
-    void this.#poll(topics, decide).finally(() => {
-      if (this.#isClosed) return;
-      this.#timer = this.#options.clock.setTimer(POLL_PERIOD_MS, () => this.begin(topics, decide));
+    this.#session = new Session({
+      clientId,
+      clock,
+      heartbeat: { clientType },
+      settings,
+      onCommand,
     });
+    void this.#visitNodes();
   }
 
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
-    for (const conversation of this.#conversations.values()) conversation.cancel();
+    this.#session.close();
   }
 
-  async #poll(topics: readonly string[], decide: Decide): Promise<void> {
-    const { clock, routes } = this.#options;
-    for (const topic of topics) {
-      for (const address of await this.#nodesOf(topic)) {
-        if (this.#isClosed) return;
-        const channel = routes.channelTo(address);
-        const deadlineAtMs = clock.wallMs() + POLL_PERIOD_MS;
-        // The node's telemetry stream reports its failures.
-        void channel
-          .call('heartbeat', { clientType: PRODUCER }, { deadlineAtMs })
-          .catch(messagingErrorOf);
-        if (this.#conversations.has(address)) continue;
-        const conversation = channel.converse<object, Question>();
-        this.#conversations.set(address, conversation);
-        conversation.on('data', (question: Question) => void this.#answer(question, decide));
-        conversation.on('error', () => this.#conversations.delete(address));
-        conversation.on('end', () => this.#conversations.delete(address));
-        const publishing = { topics: topics.map((name) => ({ name })) };
-        conversation.write({ settings: { clientType: PRODUCER, publishing } });
-      }
-    }
+  /** Discovers nodes, reopens broken streams and sends heartbeats. */
+  async #visitNodes(): Promise<void> {
+    const { clock, topics } = this.#options;
+    const channels = await Promise.all(topics.map((topic) => this.#channelsOf(topic)));
+    if (this.#isClosed) return;
+    const deadlineAtMs = clock.wallMs() + CALLS.heartbeatPeriodMs;
+    // A node that gives no answer is visited again.
+    for (const channel of new Set(channels.flat()))
+      this.#session.enter(channel, { deadlineAtMs }).catch(messagingErrorOf);
+    this.#timer = clock.setTimer(CALLS.heartbeatPeriodMs, () => void this.#visitNodes());
   }
 
-  /** Returns an empty set while no node answers; the next round tries again. */
-  async #nodesOf(topic: string): Promise<ReadonlySet<string>> {
+  /** Returns none while no node answers. */
+  async #channelsOf(topic: string): Promise<readonly Channel[]> {
     try {
-      return new Set((await this.#options.routes.placesOf(topic)).map(({ address }) => address));
+      return await this.#options.channelsOf(topic);
     } catch (error) {
-      if (!(error instanceof MessagingError)) throw error;
-      if (!isTransient(error))
-        this.#options.warn(`Transactions of ${topic} are not answered: ${error.message}`);
-      return new Set();
+      const failure = expectMessagingError(error);
+      const message = `Transactions of ${topic} are not answered: ${failure.message}`;
+      if (!isTransient(failure) && !this.#isClosed)
+        this.#options.report(new MessagingError(failure.code, message, { status: failure.status }));
+      return [];
     }
   }
 
-  async #answer(
-    { recoverOrphanedTransactionCommand: asked }: Question,
-    decide: Decide,
-  ): Promise<void> {
+  async #answer({ recoverOrphanedTransactionCommand: asked }: Command): Promise<void> {
     if (asked?.message == null) return;
     const message = contentOf(asked.message);
-    const decision = await this.#decisionOf(message, decide);
+    const decision = await this.#decisionOf(message);
     if (decision === 'later') return;
-    try {
-      await this.#options.end(
-        { topic: message.topic, messageId: message.id },
-        asked.transactionId,
-        decision,
-      );
-    } catch (error) {
-      // The broker will check again.
-      if (!(error instanceof MessagingError)) throw error;
-    }
+    const half = {
+      topic: message.topic,
+      messageId: message.id,
+      transactionId: asked.transactionId,
+    };
+    // After a failure the broker checks again.
+    await this.#options.end(half, decision).catch(expectMessagingError);
   }
 
   /** If the application throws, the outcome counts as unknown. */
-  async #decisionOf(message: MessageContent, decide: Decide): Promise<Decision> {
+  async #decisionOf(message: MessageContent): Promise<Decision> {
     try {
-      const decision = await decide(message);
+      const decision = await this.#options.decide(message);
       if (DECISIONS.includes(decision)) return decision;
       throw new TypeError(`decide returned ${String(decision)} instead of ${DECISIONS.join(', ')}`);
-    } catch (error) {
-      this.#options.onDecideError(error, message);
+    } catch (cause) {
+      const text = `The transaction outcome of message ${message.id} of ${message.topic} is unknown, and will be checked again: ${textOf(cause)}`;
+      this.#options.report(new MessagingError(null, text, { reason: 'handlerFailed', cause }));
       return 'later';
     }
   }

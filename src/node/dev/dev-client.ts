@@ -30,15 +30,10 @@ export async function applyAutoCreation(client: MqClient, isOn: boolean): Promis
   await client.askCatalogue({ kind: 'settingPut', key, value, isDryRun: false }, {});
 }
 
-/** Queries the nodes of one broker group over temporary connections. */
-export async function askGroup(nodes: readonly KnownNode[], clock: Clock) {
-  const client = openDevClient(nodes, clock);
-  try {
-    const [group] = (await clusterStatus(client)).groups;
-    return { leader: group?.leader ?? null, isSettled: group !== undefined && isSettled(group) };
-  } finally {
-    client.close();
-  }
+/** For a cluster of one broker group. */
+export async function standingOf(client: MqClient) {
+  const [group] = (await clusterStatus(client)).groups;
+  return { leader: group?.leader ?? null, isSettled: group !== undefined && isSettled(group) };
 }
 
 /**

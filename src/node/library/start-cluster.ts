@@ -5,9 +5,13 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { EXIT_CODE } from '../../base/errors.ts';
 import { MIB } from '../../base/sizes.ts';
+import type { Members } from '../../base/unknown-members.ts';
 import { exitCodeMeaning } from '../../cli/invocation/exit-codes.ts';
+import { checkMembers } from '../../client/messaging/arguments.ts';
+import type { MqClient } from '../../client/mq-client.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';
 import { freePorts } from '../../io/node/ports.ts';
+import type * as DevClient from '../dev/dev-client.ts';
 import { ChildFailed, LocalCluster } from '../dev/local-cluster.ts';
 import { isReady } from '../dev/node-probes.ts';
 import { HOST, planDev } from '../dev/plan.ts';
@@ -17,6 +21,22 @@ export interface ClusterOptions {
   readonly nodes?: 1 | 3 | 5;
   /** Whether a topic is created when a client first uses it. Default: true. */
   readonly autoCreateTopics?: boolean;
+}
+
+export interface TopicOptions {
+  /** Default: as for `mq-raft topic create`. */
+  readonly queues?: number;
+  /** The period within which each once key is stored once. */
+  readonly onceMs?: number;
+}
+
+export interface GroupOptions {
+  /** Deliveries of a message before it becomes a dead letter. */
+  readonly attempts?: number;
+  /** The delay before each retry. The last one applies to all later ones. */
+  readonly backoffMs?: readonly number[];
+  /** Default: `%DLQ%` and the name of the consumer group. */
+  readonly deadLetterTopic?: string;
 }
 
 export interface ClusterNode {
@@ -34,6 +54,10 @@ export interface Cluster extends AsyncDisposable {
   /** The name servers for RocketMQ 4 clients, in the form of their `namesrvAddr`. */
   readonly nameServers: string;
   readonly nodes: readonly ClusterNode[];
+  /** Creates the topic, or changes it. */
+  createTopic(name: string, options?: TopicOptions): Promise<void>;
+  /** Creates the consumer group, or changes it. */
+  createGroup(name: string, options?: GroupOptions): Promise<void>;
   /** The name of the node that leads; null while none does. */
   leader(): Promise<string | null>;
   /** Kills a node as `kill -9` does. Resolves when the process is gone. */
@@ -51,6 +75,12 @@ const READY_POLL_MS = 10;
 /** Just large enough for the largest log entry. Each node fills two segments with zeros as it starts. */
 const SEGMENT_SIZE_BYTES = 9 * MIB;
 const NODE_COUNTS: readonly number[] = [1, 3, 5];
+const TOPIC_OPTIONS: Members = { queues: ['queueCount'], onceMs: ['once'] };
+const GROUP_OPTIONS: Members = {
+  attempts: ['maxAttempts'],
+  backoffMs: ['backoff'],
+  deadLetterTopic: [],
+};
 const clock = new NodeClock();
 
 /** Resolves when the cluster takes messages. */
@@ -131,6 +161,28 @@ class TestCluster implements Cluster {
     this.#processes.hold(false);
   }
 
+  async createTopic(topic: string, options: TopicOptions = {}): Promise<void> {
+    checkMembers('the options of createTopic', options, TOPIC_OPTIONS, refuse);
+    const { onceMs, queues: queueCount } = options;
+    await this.#ask((client) =>
+      client.topicChange({ topic, mayCreate: true, messageTypes: [], queueCount, onceMs }),
+    );
+  }
+
+  async createGroup(group: string, options: GroupOptions = {}): Promise<void> {
+    checkMembers('the options of createGroup', options, GROUP_OPTIONS, refuse);
+    const { attempts: maxAttempts, backoffMs, deadLetterTopic } = options;
+    const delaysMs = backoffMs === undefined ? undefined : [backoffMs].flat();
+    const backoff = delaysMs && {
+      delaysMs,
+      firstDelayMs: Math.min(...delaysMs),
+      lastDelayMs: Math.max(...delaysMs),
+    };
+    await this.#ask((client) =>
+      client.groupChange({ group, mayCreate: true, maxAttempts, deadLetterTopic, ...backoff }),
+    );
+  }
+
   async leader(): Promise<string | null> {
     return (await this.#group()).leader;
   }
@@ -179,12 +231,25 @@ class TestCluster implements Cluster {
       throw new RangeError(`No node ${name}; there is ${names.join(', ')}`);
   }
 
-  async #group(): Promise<{ readonly leader: string | null; readonly isSettled: boolean }> {
-    // Loading the client takes a fifth of a second, and most tests never get here.
-    const { askGroup } = await import('../dev/dev-client.ts');
-    const nodes = this.#plan.nodes.map((node) => ({ ...node, nodeId: node.id }));
-    return askGroup(nodes, clock);
+  #group(): Promise<{ readonly leader: string | null; readonly isSettled: boolean }> {
+    return this.#ask((client, { standingOf }) => standingOf(client));
   }
+
+  async #ask<Result>(
+    ask: (client: MqClient, module: typeof DevClient) => Promise<Result>,
+  ): Promise<Result> {
+    // Loading the client takes a fifth of a second, and most tests never get here.
+    const module = await import('../dev/dev-client.ts');
+    const client = module.openDevClient(
+      this.#plan.nodes.map((node) => ({ ...node, nodeId: node.id })),
+      clock,
+    );
+    return ask(client, module).finally(() => client.close());
+  }
+}
+
+function refuse(text: string): never {
+  throw new TypeError(text.replace(' and is ignored', ''));
 }
 
 async function until(isTrue: () => Promise<boolean>): Promise<void> {

@@ -25,7 +25,9 @@ import { runCli } from '../../cli/main.ts';
 import { AdminClient, createAdminCallClient } from '../../client/admin-client.ts';
 import { createBackupNode } from '../../client/backup-client.ts';
 import { actingAs, createBrokerCallClient } from '../../client/broker-call-client.ts';
-import { GrpcLoadClient } from '../../client/load/load-client.ts';
+import { idMaker } from '../../client/messaging/ids.ts';
+import { MessagingClient } from '../../client/messaging/messaging-client.ts';
+import { NodeChannel } from '../../client/messaging/node-channel.ts';
 import { MqClient } from '../../client/mq-client.ts';
 import { NameServerClient } from '../../client/name-server-client.ts';
 import { NodeDirectory } from '../../client/node-directory.ts';
@@ -252,16 +254,24 @@ function connections() {
           : signedHeaders(credentials, clock.wallMs()),
       );
     },
-    openLoadClient: (target) =>
-      new GrpcLoadClient({
-        ...target,
-        // A header takes ASCII only.
+    openMessaging: (target) => {
+      // A header takes ASCII only.
+      const channel = {
         clientId: encodeURI(clientId),
         credentials: nodeCredentials(),
         sign: nodeHeaders,
+      };
+      const warn = (text: string): void => process.emitWarning(text, 'mq-raft');
+      return new MessagingClient({
+        ...target,
+        clientId: channel.clientId,
         clock,
-        newId,
-      }),
+        newId: idMaker(),
+        openChannel: (address) => new NodeChannel(address, channel),
+        warn,
+        onUnheard: ({ message }) => warn(message),
+      });
+    },
     processes: {
       ownId: process.pid,
       coreCount: availableParallelism(),

@@ -79,13 +79,8 @@ export async function runLoadProcess(environment: CliEnvironment): Promise<void>
     const { plan, security } = message as { plan: LoaderPlan; security: Security };
     if (security.tls !== null) environment.connectWithTls(security.tls);
     if (security.credentials !== null) environment.signAs(security.credentials);
-    const { clock, newId } = environment;
-    loader = new Loader(plan, {
-      client: environment.openLoadClient(plan),
-      clock,
-      newId,
-      busyShare,
-    });
+    const client = environment.openMessaging(plan);
+    loader = new Loader(plan, { client, clock: environment.clock, busyShare });
   });
   await once(process, 'disconnect');
   process.exit();

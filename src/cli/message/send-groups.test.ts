@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { aGroupRoute, MemoryNameServer } from '../../../test/cli/memory-cluster.ts';
-import { answered, failed, MemoryTerminal } from '../../../test/cli/memory-environment.ts';
+import { answered, failed, MemoryTerminal, routing } from '../../../test/cli/memory-environment.ts';
 import { PhysicalOffset, QueueOffset } from '../../base/units.ts';
 
 const PLACE = { queueId: 2, queueOffset: QueueOffset(7), physicalOffset: PhysicalOffset(0) };
@@ -9,14 +9,21 @@ const PLACE = { queueId: 2, queueOffset: QueueOffset(7), physicalOffset: Physica
 /** A cluster of four broker groups, in which `c` has no leader and `d` lacks the topic. */
 function withGroups({ silent = '', storedIn = {} } = {}) {
   const groupsOfId = new Map<string, Set<string>>();
-  const terminal = new MemoryTerminal((request, [group = '']) => {
-    ok(request.kind === 'send');
-    const { messageId } = request.messages[0]!;
-    groupsOfId.set(messageId, (groupsOfId.get(messageId) ?? new Set<string>()).add(group));
-    if (group === silent) return failed('timeout', 'no leader');
-    const receipt = { ...PLACE, ...storedIn, messageId, duplicate: false };
-    return answered({ kind: 'sent', receipts: [receipt] });
-  });
+  const terminal = new MemoryTerminal(
+    routing((request, [group = '']) => {
+      ok(request.kind === 'send');
+      for (const { messageId } of request.messages)
+        groupsOfId.set(messageId, (groupsOfId.get(messageId) ?? new Set<string>()).add(group));
+      if (group === silent) return failed('timeout', 'no leader');
+      const receipts = request.messages.map(({ messageId }) => ({
+        ...PLACE,
+        ...storedIn,
+        messageId,
+        duplicate: false,
+      }));
+      return answered({ kind: 'sent', receipts });
+    }),
+  );
   const routes = ['a', 'b', 'c', 'd'].map((group) =>
     aGroupRoute([group], { group, ...(group === 'c' && { master: null }) }),
   );
@@ -30,7 +37,7 @@ function withGroups({ silent = '', storedIn = {} } = {}) {
 
 test('send shares the messages among the groups that have the topic and a leader', async () => {
   const { terminal, asked } = withGroups();
-  equal(await terminal.run('send', 'orders', 'x', '--count', '40'), 0);
+  equal(await terminal.run('send', 'orders', 'x', '--count', '200'), 0);
   deepEqual(new Set(asked()), new Set(['a', 'b']));
 });
 
@@ -38,7 +45,7 @@ test('no retry goes to another group, and a silent group is named and gets no mo
   const { terminal, asked } = withGroups({ silent: 'b' });
   equal(await terminal.run('send', 'orders', 'x', '--count', '40', '--in-flight', '1'), 6);
   deepEqual(asked().toSorted(), [...Array(39).fill('a'), 'b']);
-  match(terminal.stderr.text, /1 x Through broker group b: /);
+  match(terminal.stderr.text, /1 x No answer .* through broker group b: /);
 });
 
 test('--group chooses the group, and the receipt names the one that stored the message', async () => {
