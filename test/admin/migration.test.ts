@@ -119,6 +119,21 @@ test('a new group takes no level that a running founder lacks', async (t) => {
   await untilLevel(BEFORE);
 });
 
+test('a new group waits for the version of a founder that is connected but slow', async (t) => {
+  const { admins, group, levels, start, untilLevel } = aGroup(t);
+  admins.hung.add(n(3));
+  await start(TODAY, n(1), n(2));
+  admins.areCallsLost = true;
+  await group.until('one is elected', () => group.node(n(1)).replica.leader() !== null);
+  await start(BEFORE, n(3));
+  await group.pass(LOOKS_MS);
+  admins.areCallsLost = false;
+  await group.pass(LOOKS_MS);
+  deepEqual(levels(), [1, 1, 1]);
+  admins.hung.clear();
+  await untilLevel(BEFORE);
+});
+
 test('stopped nodes start the new version one by one, and a majority migrates to the served level', async (t) => {
   const { group, levels, start, stopAll, untilLevel } = await anOldGroup(t);
   await stopAll();

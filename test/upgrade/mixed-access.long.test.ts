@@ -22,7 +22,9 @@ test('users are served and revoked under a leader of either version', options, a
   await owning(async (owner) => {
     const { binFolder } = releasedProgram(LAST_RELEASE);
     const binFolderOf = (name: string) => (name === OLD ? binFolder : THIS_BUILD);
-    const scene = await AccessScene.start(3, ['*'], () => [], { binFolderOf });
+    // Otherwise the new founders take their own level if the old one starts last.
+    const level = ['--feature-level', `${LAST_RELEASE.level}`];
+    const scene = await AccessScene.start(3, ['*'], () => level, { binFolderOf });
     owner.after(() => scene.close());
     const { cluster } = scene;
     await scene.addUser(ADMIN, '--super');

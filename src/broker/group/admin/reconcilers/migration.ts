@@ -83,7 +83,7 @@ export class Migration {
     return MIGRATION_LEADER_POLL_MS;
   }
 
-  /** Once a majority has answered, the others get little time: a silent member must not hold the group up. */
+  /** Once a majority has answered, the others get little time: a silent member must not hold a group's messages up. */
   async #runningMembers(): Promise<readonly NodeHealth[]> {
     const { clock, replica } = this.#options;
     const { membership, nodeId: self, peers } = replica.status();
@@ -96,7 +96,7 @@ export class Migration {
         const answers = await surveyMembers(this.#options, (each) => each === nodeId);
         const health = answers.get(nodeId)?.health ?? null;
         if (health !== null) running.push(health);
-        if (timers.length === 0 && isQuorum(running, membership.membership))
+        if (timers.length === 0 && !this.#isNew && isQuorum(running, membership.membership))
           timers.push(clock.setTimer(MIGRATION_STRAGGLER_MS_MAX, () => resolve(null)));
       };
       Promise.all([self, ...asked.map(({ nodeId }) => nodeId)].map(ask)).then(resolve, reject);
@@ -122,7 +122,11 @@ export class Migration {
 
   async #raise(running: readonly NodeHealth[]): Promise<void> {
     const { finalLevel, replica, time } = this.#options;
-    const { membership, index: configIndex } = replica.status().membership;
+    const { membership: logged, peers } = replica.status();
+    const { membership, index: configIndex } = logged;
+    // A founder that runs may be of the release before, which the final level would end.
+    const hasTold = (peer: NodeId) => running.some(({ nodeId }) => nodeId === peer);
+    if (this.#isNew && peers.some(({ connected, nodeId }) => connected && !hasTold(nodeId))) return;
     const supported = Math.min(...running.map(({ featureLevelMax }) => featureLevelMax));
     if (supported < SERVED_LEVEL_MIN || !isQuorum(running, membership)) return;
     const level = this.#isNew ? Math.min(finalLevel, supported) : SERVED_LEVEL_MIN;
