@@ -1,4 +1,5 @@
 /** `import { connect } from 'mq-raft'`: the client for applications. It is also packed alone, as `mq-raft-client`. */
+
 export type { BatchHandler, Consumer, Handler } from '../client/messaging/consumer.ts';
 export type {
   ConsumeOptions,
@@ -11,6 +12,7 @@ export type {
 } from '../client/messaging/messages.ts';
 export type { ClientEvents, MessagingClient } from '../client/messaging/messaging-client.ts';
 export { type ErrorReason, MessagingError } from '../client/messaging/messaging-error.ts';
+export type { DelayedMessage, DelayedQuery } from '../client/messaging/timers.ts';
 export type { Decision } from '../client/messaging/transaction-answers.ts';
 export type { StandardSchema, Topic, TypedTopic } from '../client/messaging/typed-topics.ts';
 export { type ConnectOptions, connect } from '../node/library/connect.ts';

@@ -37,6 +37,7 @@ import { encodedRequest } from './node-channel.ts';
 import { type Prepared, Producer, type Stored } from './producer.ts';
 import { addressesOf } from './route.ts';
 import { Routes, type RoutesOptions } from './routes.ts';
+import { type DelayedMessage, type DelayedQuery, listDelayed, recallByKey } from './timers.ts';
 import { type Decision, TransactionAnswers } from './transaction-answers.ts';
 import { nameOf, type Topic, valueIn } from './typed-topics.ts';
 
@@ -153,6 +154,19 @@ export class MessagingClient extends EventEmitter<ClientEvents> implements Async
       throw new TypeError('recall needs the topic and the recallHandle of a delayed message');
     const course = { what: 'recall', topic, signal: shared(options) };
     await this.#routes.ask(course, 'recallMessage', { topic: { name: topic }, recallHandle });
+  }
+
+  /** The delayed messages of a topic, the earliest first. `recall` takes each. @throws MessagingError */
+  delayed(query: DelayedQuery, options: Abortable = {}): Promise<readonly DelayedMessage[]> {
+    return listDelayed(this.#routes, query, shared(options));
+  }
+
+  /** Cancels every delayed message with this key, once key or id. @returns those that it has cancelled @throws MessagingError */
+  recallByKey(
+    query: { readonly topic: Topic; readonly key: string },
+    options: Abortable = {},
+  ): Promise<readonly DelayedMessage[]> {
+    return recallByKey(this.#routes, query, shared(options));
   }
 
   /** Polls once. @throws MessagingError */

@@ -35,6 +35,22 @@ suite('the client of this package', { timeout: 280_000 }, () => {
     await runExample(text.replace('127.0.0.1:8081', cluster.endpoint), lines);
   });
 
+  test('delayed messages are listed and recalled by key', async (t) => {
+    const mq = connect(cluster.endpoint);
+    t.after(() => mq.close());
+    const [topic, deliverAt] = ['timers', new Date(Date.now() + 3_600_000)];
+    for (const key of ['a', 'b', 'a']) await mq.send({ topic, body: 'x', keys: [key], deliverAt });
+    await rejects(mq.recallByKey({ topic, key: '' }), TypeError);
+    equal((await mq.recallByKey({ topic, key: 'a' })).length, 2);
+    const left = await mq.delayed({ topic, from: deliverAt });
+    deepEqual(
+      left.map((each) => [each.keys, each.deliverAt]),
+      [[['b'], deliverAt]],
+    );
+    await mq.recall(left[0]!);
+    deepEqual(await mq.recallByKey({ topic, key: 'b' }), []);
+  });
+
   test('the leader dies: every send succeeds, each message is consumed, none is stored twice', async (t) => {
     const mq = connect(cluster.nodes.map(({ endpoint }) => endpoint).join(';'));
     t.after(() => mq.close());
