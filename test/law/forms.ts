@@ -1,5 +1,6 @@
 /** The forms of a run, and how a seed of the search draws its form, its pace and the features that it stresses. */
 import { Prng } from '../prng.ts';
+import { bundleFeaturesOf } from './features/bundles.ts';
 import { withKeyed } from './features/keyed.ts';
 import { LETTER_HOLDS } from './features/letter-holds.ts';
 import { RECALL_BY_KEY } from './features/timers.ts';
@@ -40,6 +41,8 @@ const UPHEAVALS = [
   ...['leader killed', 'leader steps down', 'commits stall', 'moves', 'conversions'],
   ...['retirement', 'groups cut apart', 'catalogue outage', 'power cuts', 'network faults'],
 ];
+/** One run in so many has bundles. */
+const BUNDLE_ODDS = 2;
 const STRESSED_COUNT_MAX = 3;
 /** Idle polls are most of a run's cost, so most runs are dense. Timers of minutes need the slow ones. */
 const PACES = [1, 2, 2, 3];
@@ -59,6 +62,7 @@ export function plainDrawOf(seed: number, { adjust, hasSeveral }: Form, backend:
   const features = [
     ...withKeyed(seed, featuresOf(seed, hasSeveral, backend === 'replicas')),
     ...ofLedger,
+    ...bundleFeaturesOf(seed, BUNDLE_ODDS),
   ];
   return { seed, only: adjust?.(features) ?? features, stressed: [], pace: 1 };
 }

@@ -9,10 +9,12 @@ import { auditAccounts, judgeAccounts } from './account/audit.ts';
 import type { Seat } from './clients/consumer-group.ts';
 import { ABSENCE } from './features/absence.ts';
 import { FEATURES } from './features/all.ts';
+import { BUNDLES, prepareBundles } from './features/bundles.ts';
 import type { Feature, Stage } from './features/feature.ts';
 import { KEYED, setPeriod } from './features/keyed.ts';
 import { discardHolds } from './features/letter-holds.ts';
 import { REPLICAS } from './features/replicas.ts';
+import { judgeBundles } from './model/bundles.ts';
 import { judgeAcknowledged } from './model/deliveries.ts';
 import { judgeDuplicates } from './model/duplicates.ts';
 import type { Send, Violation } from './model/facts.ts';
@@ -144,6 +146,7 @@ async function play(stage: Stage, script: AnyScript, options: PlayOptions): Prom
   for (const topic of stage.topics) await operator.createTopic(topic);
   cluster.noteFounder();
   if (stage.has(KEYED.name)) await setPeriod(stage);
+  if (stage.has(BUNDLES.name)) await prepareBundles(stage);
   for (const group of groups) await operator.createGroup(group);
   if ('acts' in script) await playActs(stage, script, random, [...extra, ...FEATURES]);
   else await playSteps(stage, script, [...extra, ...SMALL_FEATURES]);
@@ -224,6 +227,7 @@ async function drain(stage: Stage, random: Prng, skipsDrain: boolean): Promise<v
     judgeRemovals(ledger);
     judgeDuplicates(ledger);
     judgeKeys(ledger);
+    judgeBundles(ledger);
     judgeAcknowledged(ledger);
     judgeLag(ledger);
     judgeOrder(ledger);

@@ -1,18 +1,24 @@
 /** Follows the log of each broker group, and tells the ledger where each send is stored and what became of that copy. */
 
 import { PhysicalOffset, type QueueOffset } from '../../src/base/units.ts';
-import { topicOfLiteHome } from '../../src/broker/common/names.ts';
+import { isBundleTopic, topicOfLiteHome } from '../../src/broker/common/names.ts';
 import { itemIdOf } from '../../src/broker/group/core/metadata/item-ids.ts';
 import { parseDeath } from '../../src/protocol/dead-letter-origin.ts';
 import { addresseeOf } from '../../src/protocol/message/addressee.ts';
 import { MESSAGE_PROPERTY } from '../../src/protocol/message/message-properties.ts';
-import { type StoredMessage, SYS_FLAG } from '../../src/protocol/message/message-record.ts';
+import {
+  messageIdOf,
+  type StoredMessage,
+  SYS_FLAG,
+} from '../../src/protocol/message/message-record.ts';
+import { ANY_QUEUE } from '../../src/protocol/message-draft.ts';
 import type { CommittedEntry, RecordResult } from '../../src/store/state/derived-state.ts';
 import type { Command } from '../../src/store/state/features/commands.ts';
 import { recordsOf } from '../../src/store/state/features/records.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
 import type { MemoryReplica } from '../broker/memory-replica.ts';
 import { codecOfFlags, tokenOf } from './clients/bodies.ts';
+import { tokenOfBundle } from './clients/bundle-bodies.ts';
 import { hasEvent, queuedCopiesOf } from './model/copies.ts';
 import type { Copy, CopyEvent, Send } from './model/facts.ts';
 import type { Ledger } from './model/ledger.ts';
@@ -164,8 +170,13 @@ export class Witness {
       const holdId = copy.isHeld ? log.state.holds.nameOf(topic, physicalOffset) : null;
       const before = records[at - 1];
       if (before?.kind === 'command' && before.command.kind === 'holdOutbound')
-        copy.isOutbound = true;
+        Object.assign(
+          copy,
+          { isOutbound: true },
+          before.command.queueId === ANY_QUEUE && { isForAnyQueue: true },
+        );
       const { index } = entry;
+      copy.entryIndex = index;
       send.copies.push(copy);
       all.push({
         copy,
@@ -421,6 +432,8 @@ export function originTopicOf({ properties, topic }: StoredMessage): string {
 /** @param topic the one that the producer has named */
 export function sendOf(ledger: Ledger, message: StoredMessage, topic = message.topic): Send | null {
   const { body, bornTimestampMs, sysFlag } = message;
-  const token = tokenOf(body, body[0] === GZIP_FIRST_BYTE ? 'gzip' : codecOfFlags(sysFlag));
+  const token = isBundleTopic(topic)
+    ? tokenOfBundle(messageIdOf(message) ?? '')
+    : tokenOf(body, body[0] === GZIP_FIRST_BYTE ? 'gzip' : codecOfFlags(sysFlag));
   return ledger.find({ topic: topicOfLiteHome(topic) ?? topic, token, bornMs: bornTimestampMs });
 }

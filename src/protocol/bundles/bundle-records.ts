@@ -1,5 +1,7 @@
 /** What the log has of a bundle (ADR-42): a summary in the bundle's topic, and each part as a message that names the bundle. */
 import { hash } from 'node:crypto';
+import { MESSAGE_PROPERTY } from '../message/message-properties.ts';
+import { messageIdOf, type StoredMessage } from '../message/message-record.ts';
 import type { MessageContents } from '../requests/contents.ts';
 import { namespaceOfBundleTopic } from '../reserved-topics.ts';
 import { type Part, parseBundle } from './bundle-body.ts';
@@ -8,6 +10,11 @@ import { type Part, parseBundle } from './bundle-body.ts';
 export const BUNDLE_PROPERTY = 'BUNDLE_REF';
 
 const REFERENCE = /^(\S+) (.+) (\d{1,4})\/(\d{1,4})$/;
+const COPY_MARKS = [
+  MESSAGE_PROPERTY.deadLetterOriginTopic,
+  MESSAGE_PROPERTY.originMessageId,
+  MESSAGE_PROPERTY.retryTopic,
+];
 const SUMMARY_START = '{"sha256":"';
 const DIGEST_LENGTH = 64;
 
@@ -30,6 +37,14 @@ export function bundleOf(messageId: string, reference: string | undefined): Bund
   if (topic === undefined || id === undefined || partIdOf(id, Number(number)) !== messageId)
     return null;
   return { topic, messageId: id, number: Number(number), count: Number(count) };
+}
+
+/** @returns null also for a retry or a dead letter of a part */
+export function bundleOfStored(message: StoredMessage): BundleReference | null {
+  const { properties } = message;
+  const reference = properties.get(BUNDLE_PROPERTY);
+  if (reference === undefined || COPY_MARKS.some((name) => properties.has(name))) return null;
+  return bundleOf(messageIdOf(message) ?? '', reference);
 }
 
 /** The parts are in the namespace of the bundle's topic. @param bundle with an expanded body @throws BrokerError */

@@ -39,6 +39,8 @@ export const MESSAGE_PROPERTY = {
    */
   liteTopic: 'REAL_TOPIC',
   liteOrderKey: 'REAL_QID',
+  /** In a part: the once key of its bundle. */
+  bundleKey: '__BUNDLE_KEY',
   /** Request-reply properties: the client that waits, its correlation id, its timeout in ms, and its cluster. */
   replyToClient: 'REPLY_TO_CLIENT',
   correlationId: 'CORRELATION_ID',

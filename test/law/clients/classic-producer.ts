@@ -2,9 +2,11 @@
 import type { NodeId } from '../../../src/base/units.ts';
 import { REQUEST_CODE as REQUEST } from '../../../src/protocol/remoting/codes.ts';
 import type { Frame } from '../../../src/protocol/remoting/frame.ts';
+import { isBundleTopic } from '../../../src/protocol/reserved-topics.ts';
 import type { Send } from '../model/facts.ts';
 import { groupOfNode } from '../world/names.ts';
-import { bodyOf, CODECS } from './bodies.ts';
+import { CODECS } from './bodies.ts';
+import { bodyOfSend, tokenOfBundle } from './bundle-bodies.ts';
 import {
   batchBody,
   type ClassicMessage,
@@ -30,6 +32,8 @@ export interface SendOptions {
   /** What the application has asked for; the properties say it to the broker. */
   readonly delayMs?: number;
   readonly isTransaction?: boolean;
+  /** The message is this bundle. */
+  readonly bundle?: Send;
 }
 
 export interface Receipt {
@@ -56,13 +60,13 @@ export class ClassicProducer {
   async send(messages: readonly ClassicMessage[], options: SendOptions = {}): Promise<Receipt> {
     const { host, world } = this.wire.program;
     const { ledger } = world;
-    const sends = messages.map((message) => this.#sendOf(message, options));
+    const sends = messages.map((message) => options.bundle ?? this.#sendOf(message, options));
     const { answer, brokerName } = await this.#tries(messages, sends, options.queue, {});
     for (const [at, send] of sends.entries()) {
       const queue = `queue ${answer?.fields.get('queueId')} at ${answer?.fields.get('queueOffset')}`;
       ledger.tell(
         send,
-        `${host} sent ${JSON.stringify(options)}: ${answer === null ? 'failed' : `OK, ${queue}`}`,
+        `${host} sent ${JSON.stringify({ ...options, bundle: options.bundle?.name })}: ${answer === null ? 'failed' : `OK, ${queue}`}`,
       );
       if (answer === null) continue;
       messages[at]!.unanswered = null;
@@ -134,7 +138,7 @@ export class ClassicProducer {
     const { wire } = this;
     const { program } = wire;
     const { ledger, timeline } = program.world;
-    const [{ topic, codec, contents, properties }] = messages as [ClassicMessage];
+    const [{ topic, codec, properties }] = messages as [ClassicMessage];
     const isBatch = messages.length > 1;
     const untilMs = program.nowMs + CALL_MS;
     const queues = wire.routes.queuesToWrite(topic);
@@ -169,7 +173,7 @@ export class ClassicProducer {
       };
       const code = isBatch ? REQUEST.sendBatchMessage : REQUEST.sendMessageV2;
       const answer = await wire.ask(code, fields, {
-        body: isBatch ? batchBody(messages) : bodyOf(contents.token, codec),
+        body: isBatch ? batchBody(messages) : bodyOfSend(sends[0]!, codec),
         to,
         timeoutMs: untilMs - program.nowMs,
       });
@@ -200,7 +204,8 @@ export class ClassicProducer {
   #check({ body, fields }: Frame, from: NodeId): void {
     const [record] = recordsIn(body);
     const { topic, contents } = receivedMessage(record!);
-    const stamp = { topic, token: contents.token, bornMs: record!.bornTimestampMs };
+    const token = isBundleTopic(topic) ? tokenOfBundle(fields.get('msgId') ?? '') : contents.token;
+    const stamp = { topic, token, bornMs: record!.bornTimestampMs };
     const outcome = answerCheck(this.wire.program, stamp);
     this.wire.program.world.saw(`classic check ${outcome}`);
     this.endTransaction(topic, fields.get('transactionId') ?? '', outcome, from);

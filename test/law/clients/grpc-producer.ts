@@ -3,11 +3,13 @@ import type { SendMessageResponse } from '../../../src/broker/front/grpc/sending
 import { ENCODING, RESOLUTION } from '../../../src/protocol/grpc-v2/enums.ts';
 import { msToWireTime, wireTimeToMs } from '../../../src/protocol/grpc-v2/time.ts';
 import type { WireMessage } from '../../../src/protocol/grpc-v2/types.ts';
+import { isBundleTopic } from '../../../src/protocol/reserved-topics.ts';
 import type { Send } from '../model/facts.ts';
 import type { Stamp } from '../model/ledger.ts';
 import { KEYED_TOPIC } from '../model/once.ts';
 import { groupOfNode } from '../world/names.ts';
-import { bodyOf, tokenOf } from './bodies.ts';
+import { tokenOf } from './bodies.ts';
+import { bodyOfSend, tokenOfBundle } from './bundle-bodies.ts';
 import { GrpcWire, OK, resource } from './grpc-wire.ts';
 import type { Program } from './program.ts';
 import { answerCheck, type Outcome } from './transactions.ts';
@@ -46,10 +48,11 @@ export class GrpcProducer {
     for (let count = 0; count < TRIES_MAX; count++) {
       const messages = sends.map((send) => ({
         topic: resource(send.topic),
-        body: bodyOf(send.token, codec),
+        body: bodyOfSend(send, codec),
         userProperties: {
           amount: String(send.amount),
           ...(send.topic === KEYED_TOPIC && { ONCE_KEY: send.token }),
+          ...(send.onceKey !== undefined && { ONCE_KEY: send.onceKey }),
         },
         systemProperties: {
           messageId: messageIdOf(send),
@@ -104,6 +107,8 @@ export function messageIdOf({ name }: Send): string {
 }
 
 export function stampOf({ body, systemProperties: system, topic }: WireMessage): Stamp {
-  const token = tokenOf(body, system?.bodyEncoding === ENCODING.gzip ? 'gzip' : 'none');
+  const token = isBundleTopic(topic?.name ?? '')
+    ? tokenOfBundle(system!.messageId)
+    : tokenOf(body, system?.bodyEncoding === ENCODING.gzip ? 'gzip' : 'none');
   return { topic: topic?.name ?? '', token, bornMs: wireTimeToMs(system!.bornTimestamp!) ?? 0 };
 }

@@ -7,6 +7,7 @@ import { LOST_GROUP } from '../sites/lost-group.ts';
 import { ABSENCE } from './absence.ts';
 import { ACCESS, GUESTS, MISSED_REVOCATION } from './access.ts';
 import { POLL_UPS, REPLIES } from './answers.ts';
+import { BUNDLE_KEYS, BUNDLES } from './bundles.ts';
 import { CATALOGUE_FEATURES } from './catalogue.ts';
 import { CONSUMER_KINDS, CONSUMING } from './consumers.ts';
 import { DECISIONS } from './decisions.ts';
@@ -63,6 +64,8 @@ export const FEATURES = [
   KEYED,
   LETTER_HOLDS,
   RECALL_BY_KEY,
+  BUNDLES,
+  BUNDLE_KEYS,
   disaster(),
   LOST_GROUP,
   restores(),

@@ -20,9 +20,11 @@ export const POLL_UPS: Feature = {
     const overGrpc = new Set(
       ledger.sends.flatMap(({ port, token }) => (port === 'grpc' ? token : [])),
     );
-    // The id of a keyed message does not follow from its token.
+    const inBundles = new Set(ledger.sends.flatMap(({ bundle, token }) => (bundle ? token : [])));
+    // The id of a keyed message or a part does not follow from its token.
     const stored = ledger.sends.filter(
-      ({ okMs, token, topic }) => okMs !== null && !overGrpc.has(token) && topic !== KEYED_TOPIC,
+      ({ okMs, token, topic }) =>
+        okMs !== null && !overGrpc.has(token) && topic !== KEYED_TOPIC && !inBundles.has(token),
     );
     if (stored.length === 0) return false;
     const send = random.pick(stored);

@@ -35,6 +35,11 @@ export interface Send extends Contents {
   key: { readonly name: string; readonly by: 'messageGroup' | 'selector' } | null;
   /** It was written to the same connection and queue directly after that one, without waiting for its answer. */
   pipelinedAfter?: Send;
+  /** A bundle has its parts, and each part its bundle (bundles.ts). */
+  parts?: readonly Send[];
+  bundle?: Send;
+  /** The key of a bundle. */
+  onceKey?: string;
   /** It was lost with a site, so it comes again late, and out of order. */
   isLate: boolean;
   /** After the backup it was stored, or passed on to the broker group that was restored (restores/loss.ts). Or no disk is left of it. */
@@ -90,6 +95,10 @@ export interface Copy extends Place {
   isOutboundAgain?: true;
   /** When its broker group had created the topic, if a client made it do so. */
   readonly topicMadeMs?: number;
+  /** The entry of its log that has it. */
+  entryIndex?: number;
+  /** It is held to be passed to the broker group of a spread topic, which no restore repeats. */
+  isForAnyQueue?: true;
   /** Tells the tries of a send apart. */
   readonly bornMs: number;
   readonly storedMs: number;
@@ -346,6 +355,7 @@ export const VIOLATIONS = {
   early: 'a message was delivered before its time or its commit',
   again: 'a message was delivered after it had been acknowledged',
   paused: 'a message was delivered to a paused consumer group',
+  partial: 'a bundle was stored in part, or got its OK before a part was in its queue',
   twice: 'the retries of one send were stored as two messages',
   deadAndDone: 'a message became a dead letter after it had been acknowledged',
   neighbour: 'a message became a dead letter because another one had killed its consumer',

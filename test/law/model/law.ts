@@ -3,6 +3,7 @@
  * letter, or a named decision took it. Where the order of a send and a decision is not known, the broker may choose.
  */
 
+import { isSuperseded } from './bundles.ts';
 import {
   chosenFromMs,
   hasEvent,
@@ -51,9 +52,16 @@ function verdictOf(ledger: Ledger, reader: Reader, send: Send): Fate {
   const owed = lastOpening(ledger, reader, send);
   const fate = fateOf(ledger, reader, send, owed);
   if (fate !== 'open') return fate;
-  const lostBy = send.lostBy ?? ledger.accountOf(reader, send).lostBy;
+  const lostBy = send.lostBy ?? ledger.accountOf(reader, send).lostBy ?? lossOfBundle(ledger, send);
   if (lostBy !== undefined) return lostBy;
   return isLeftAtStart(ledger, reader, send, { ...owed, untilMs: Infinity }) ? 'start' : fate;
+}
+
+/** A part that is in no queue is lost with its bundle. */
+function lossOfBundle(ledger: Ledger, part: Send): Send['lostBy'] {
+  const { bundle } = part;
+  if (bundle === undefined || keptCopiesOf(part).length > 0) return undefined;
+  return bundle.lostBy ?? (isSuperseded(ledger, bundle) ? 'lostWithGroup' : undefined);
 }
 
 function fateOf(ledger: Ledger, reader: Reader, send: Send, owed: Interval): Fate {

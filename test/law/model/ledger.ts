@@ -128,9 +128,17 @@ export class Ledger {
     return send;
   }
 
+  /** The bundle is judged for the retries of its producer, and the part for the copies that one try has made. */
+  beginPart(bundle: Send, topic: string, contents: Contents): Send {
+    const part = Object.assign(this.begin(topic, contents), { bundle, isSingle: false });
+    for (const name of ['port', 'okMs', 'transaction', 'asked'] as const)
+      Object.defineProperty(part, name, { get: () => bundle[name] });
+    return part;
+  }
+
   tried(send: Send, brokerGroup: string, node: string | null): void {
     if (node !== null) send.nodes.add(node);
-    send.lastTryMs = this.nowMs();
+    for (const each of [send, ...(send.parts ?? [])]) each.lastTryMs = this.nowMs();
     send.asked.push(brokerGroup);
   }
 
@@ -171,7 +179,7 @@ export class Ledger {
 
   /** @returns the born time for a try or a copy of a send or a batch: the given one, unless another send of such a body has that */
   stamp(sent: Send | readonly Send[], wishedMs: number): number {
-    const sends = [sent].flat();
+    const sends = [sent].flat().flatMap((send) => [send, ...(send.parts ?? [])]);
     let bornMs = wishedMs;
     while (sends.some((send) => (this.find({ ...send, bornMs }) ?? send) !== send)) bornMs++;
     for (const send of sends) {

@@ -18,6 +18,7 @@ export function judgeRefusals(ledger: Ledger): void {
       const { fromMs, why } = failure;
       const isExplained =
         isAboutKey(ledger, send, failure) ||
+        (why.includes('ONCE_CONFLICT') && hasRival(ledger, send)) ||
         (send.mayBeRefused && failure.code !== undefined) ||
         faultsAt(ledger, send, failure, fromMs).some(
           ({ node }) => (node ?? failure.node) === failure.node,
@@ -35,6 +36,13 @@ export function judgeRefusals(ledger: Ledger): void {
   }
 }
 
+/** Another bundle with its key was stored. */
+function hasRival({ sends }: Ledger, send: Send): boolean {
+  const isRival = (other: Send) =>
+    other !== send && other.onceKey === send.onceKey && other.copies.length > 0;
+  return send.onceKey !== undefined && sends.some(isRival);
+}
+
 function faultsAt(ledger: Ledger, send: Send, failure: Failure, sinceMs: number): readonly Fault[] {
   return ledger.faults.filter(
     ({ fromMs, host, spares, untilMs }) =>
@@ -46,11 +54,11 @@ function faultsAt(ledger: Ledger, send: Send, failure: Failure, sinceMs: number)
 }
 
 /** The topic was deleted, and not created again yet. */
-function isMissing({ decisions }: Ledger, { topic }: Send, { fromMs, untilMs }: Interval): boolean {
+function isMissing({ decisions }: Ledger, send: Send, { fromMs, untilMs }: Interval): boolean {
   return decisions.some(
     (each) =>
       each.kind === 'topicDeletion' &&
-      each.topic === topic &&
+      (send.parts ?? [send]).some(({ topic }) => each.topic === topic) &&
       each.fromMs <= untilMs &&
       each.remade.atMs >= fromMs,
   );

@@ -63,7 +63,9 @@ export function noteLost(ledger: Ledger, lostMs: number): void {
     // The sender passes a held message on again, unless it has retired or no longer has the record.
     const isPassedOn = (held: Copy) =>
       held.isHeld &&
-      (removalOf(held) !== undefined || ledger.leavingOf(send, held) !== undefined) &&
+      (held.isForAnyQueue ||
+        removalOf(held) !== undefined ||
+        ledger.leavingOf(send, held) !== undefined) &&
       originals.some((copy) => isLostNow(copy) && copy.passedBy === held.brokerGroup);
     if (!left.every(isPassedOn)) continue;
     send.lostBy = 'newerThanBackup';

@@ -58,7 +58,10 @@ export function allowForLoss(ledger: Ledger, disaster: Disaster): Loss {
   const kept = new Map([elsewhere, ...keptIn.values()].flatMap((each) => [...each]));
   const tail = sendsIn(groups.flatMap(({ keptCount, old }) => old.applied.slice(keptCount)));
   const idsOf = new Map([...kept, ...tail]);
-  const lost = [...tail.keys()].filter((send) => !kept.has(send) && send.okMs !== null);
+  // The half message of a bundle stands for its parts.
+  const isKept = (send: Send) =>
+    kept.has(send) || (send.transaction !== null && kept.has(send.bundle ?? send));
+  const lost = [...tail.keys()].filter((send) => !isKept(send) && send.okMs !== null);
   const acknowledged: [Reader, Send][] = [];
   const brokerGroups = groups.map(({ name }) => name);
   const isLostRecall = ({ atMs, kind }: CopyEvent) => kind === 'recall' && atMs >= fromMs;

@@ -10,6 +10,7 @@ import { SurvivingHistory } from '../../../src/store/offline/reconcile/surviving
 import { MemoryDisk } from '../../memory/memory-disk.ts';
 import { MemoryKvStore } from '../../memory/memory-kv-store.ts';
 import { writeOldDirectory } from '../../store/old-directory.ts';
+import { createBundleTopic } from '../features/bundles.ts';
 import type { Stage } from '../features/feature.ts';
 import { judgeResentLetter } from '../model/letters.ts';
 import { originTopicOf, sendOf } from '../witness.ts';
@@ -94,6 +95,8 @@ export async function reconcile(
     goOn(`${groupId} still refuses the lost message of entry ${refused.index}: ${refused.reason}`);
     const missing = TOPICS.find((topic) => refused.reason.includes(`"${topic}" does not exist`));
     if (missing !== undefined) await createMissing(stage, missing);
+    const ofBundles = /"(%BUNDLE%\w+)" does not exist/.exec(refused.reason)?.[1];
+    if (ofBundles !== undefined) await createBundleTopic(stage, ofBundles);
     await timeline.sleep(pauseMs);
   }
 }

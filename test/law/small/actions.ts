@@ -1,5 +1,6 @@
 /** What the steps of a small world are drawn from: every feature of the law that acts on an ideal log. */
 import { FEATURES } from '../features/all.ts';
+import { BUNDLES } from '../features/bundles.ts';
 import type { Feature } from '../features/feature.ts';
 import { SENDS } from '../features/sends.ts';
 import { OWN_ACTIONS, SAME_OBJECTS, SETTLING, TIME_PASSES } from './own-actions.ts';
@@ -14,5 +15,5 @@ export const MESSAGE_NAMES = [
 
 /** Messages and waiting do not count among the actions of a world. */
 export function isAction(name: string): boolean {
-  return ![...MESSAGE_NAMES, TIME_PASSES, SETTLING].includes(name);
+  return ![...MESSAGE_NAMES, BUNDLES.name, TIME_PASSES, SETTLING].includes(name);
 }

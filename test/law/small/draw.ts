@@ -9,6 +9,7 @@ import { NARROW_MEMBERS } from '../clients/consumer-group.ts';
 import { EACH_ENTRY } from '../clients/grpc-consuming.ts';
 import { ACCESS, GUESTS, MISSED_REVOCATION } from '../features/access.ts';
 import { CLUSTER_NAMES, NAMES } from '../features/all.ts';
+import { BUNDLES, bundleFeaturesOf } from '../features/bundles.ts';
 import { CONSUMER_KINDS } from '../features/consumers.ts';
 import { ABILITY } from '../features/feature.ts';
 import { KEEPING } from '../features/keeping.ts';
@@ -33,6 +34,8 @@ const ACTION_COUNT = { min: 4, max: 8 };
 const EXTRA_COUNTS = [0, 0, 0, 0, 1, 2];
 /** They last for the whole run, so they come first. Each is in one world of so many. */
 const SETTINGS = [ACCESS, UNEQUAL_SETTINGS, KEEPING, KEYED].map(({ name }) => name);
+/** One world in so many has bundles. */
+const BUNDLE_ODDS = 6;
 const SETTING_ODDS = 40;
 /** The chance of a habit that the plot does not ask for, where it is not two eighths. */
 const HABIT_EIGHTHS: Readonly<Record<string, number>> = {
@@ -121,7 +124,23 @@ export function smallScriptOf(seed: number): SmallScript {
     steps[isSpared ? 'act' : 'insert'](others);
   // The others reset as RocketMQ's tools do.
   const plans = seed % 3 === 0 ? [] : [CONFIRMED_PLANS];
-  return asLedger({ seed, shape, features: [...features, ...plans], steps: steps.steps() });
+  return withBundles(asLedger({ seed, shape, features: [...features, ...plans], steps: steps.steps() }));
+}
+
+/** In some worlds, half of the messages are bundles. */
+function withBundles(script: SmallScript): SmallScript {
+  const [added, random] = [
+    bundleFeaturesOf(script.seed, BUNDLE_ODDS),
+    new Prng(script.seed, 'parts'),
+  ];
+  const steps = script.steps.map((step) =>
+    MESSAGE_NAMES.includes(step.feature) && random.chance(1, 2)
+      ? { ...step, feature: BUNDLES.name }
+      : step,
+  );
+  return added.length === 0
+    ? script
+    : { ...script, features: [...script.features, ...added], steps };
 }
 
 function habitsOf(

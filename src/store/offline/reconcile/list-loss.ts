@@ -220,6 +220,9 @@ class Lister {
   #ofMessage(entry: LostEntry, found: FoundMessage, payload: Uint8Array): readonly LostItem[] {
     const { message, role } = found;
     if (role === 'copy') return [];
+    // The survivors have the half message of this bundle, and its next commit stores the parts.
+    const hasHalf = (found.halfId ?? Infinity) < (this.#forkOffset ?? 0);
+    if (hasHalf && this.#options.last === undefined) return [];
     const death = role === 'deadLetter' ? this.#deathOfSurvivor(found) : null;
     // A longer log may have to restore such a letter, so no later message may cover its offset.
     const item =

@@ -4,10 +4,18 @@
  * messages of a job, then its commands, then the outbound holds that stand for its messages if their queue has moved.
  */
 import type { Listed } from '../../../base/assert.ts';
-import type { PhysicalOffset } from '../../../base/units.ts';
+import { viewOf } from '../../../base/bytes.ts';
+import { PhysicalOffset } from '../../../base/units.ts';
+import { bundleOfStored } from '../../../protocol/bundles/bundle-records.ts';
 import { parseDeath } from '../../../protocol/dead-letter-origin.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
-import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import {
+  holdIdIn,
+  messageIdOf,
+  messageLayoutAt,
+  type StoredMessage,
+} from '../../../protocol/message/message-record.ts';
+import { isBundleTopic } from '../../../protocol/reserved-topics.ts';
 import type { Command } from '../../state/features/commands.ts';
 import type { DeadLetterCopiedCommand } from '../../state/features/dead-letters/commands.ts';
 import { carriedIn, type LogRecord, recordsOf } from '../../state/features/records.ts';
@@ -31,6 +39,8 @@ export interface FoundMessage extends Extract<LogRecord, { readonly kind: 'messa
   /** null if the message is in a queue. */
   readonly holdId: PhysicalOffset | null;
   readonly dueMs: number;
+  /** For a bundle that a commit has stored, and for its parts: the hold of the half message. */
+  halfId?: PhysicalOffset | undefined;
 }
 
 export type FoundRecord = FoundMessage | Extract<LogRecord, { readonly kind: 'command' }>;
@@ -45,9 +55,15 @@ export function foundRecordsOf(payload: Uint8Array): readonly FoundRecord[] {
   /** The messages since `lastCommand`. */
   let open: FoundMessage[] = [];
   let lastCommand: Command | null = null;
+  /** The last bundle that the entry decides. Its parts follow it. */
+  let bundle: FoundMessage | undefined;
   for (const [at, record] of records.entries()) {
     if (record.kind === 'message') {
       const message = messageOf(record, commandOf(records[at - 1]), lastCommand);
+      const isPart = bundle !== undefined && isPartOf(message, bundle);
+      if (isPart) Object.assign(message, { role: 'sent', halfId: bundle?.halfId });
+      else if (isBundleTopic(message.message.topic))
+        [bundle, message.halfId] = [message, halfIdIn(payload, record)];
       found.push(message);
       open.push(message);
       continue;
@@ -60,7 +76,10 @@ export function foundRecordsOf(payload: Uint8Array): readonly FoundRecord[] {
       continue;
     }
     const nextAt = at + (commandOf(records[at + 1])?.kind === 'originalNote' ? 2 : 1);
-    const isPassedOn = commandOf(records[nextAt])?.kind === 'holdOutbound';
+    // An outbound part does not stand for the messages of the command.
+    const isPassedOn =
+      commandOf(records[nextAt])?.kind === 'holdOutbound' &&
+      !(bundle && isPartOf(records[nextAt + 1], bundle));
     if (!isPassedOn) claim(command, open);
     if (!isLetterOf(records[isPassedOn ? nextAt + 1 : at - 1], command)) found.push(record);
     [open, lastCommand] = [[], command];
@@ -73,6 +92,16 @@ export function messagesIn(record: FoundRecord): readonly FoundMessage[] {
   return record.kind === 'message'
     ? [record]
     : carriedIn(record).map((each) => messageOf(each, null, null));
+}
+
+function isPartOf(record: LogRecord | undefined, { message }: FoundMessage): boolean {
+  const named = record?.kind === 'message' ? bundleOfStored(record.message) : null;
+  return named?.topic === message.topic && named.messageId === messageIdOf(message);
+}
+
+function halfIdIn(payload: Uint8Array, { at }: LogRecord): PhysicalOffset | undefined {
+  const holdId = holdIdIn(viewOf(payload), messageLayoutAt(viewOf(payload), at));
+  return holdId === 0 ? undefined : PhysicalOffset(holdId);
 }
 
 function commandOf(record: LogRecord | undefined): Command | null {

@@ -9,7 +9,7 @@ import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
 import { MESSAGE_TYPES } from '../../../../protocol/message/message-types.ts';
-import { ONCE_PROPERTY } from '../../../../protocol/message/once-key.ts';
+import { ONCE_PROPERTY, onceKeyOf } from '../../../../protocol/message/once-key.ts';
 import { contentsOf, isDelayed, REGION_PROPERTY } from '../../../../protocol/message-contents.ts';
 import { ANY_QUEUE } from '../../../../protocol/message-draft.ts';
 import type { SendBundleRequest } from '../../../../protocol/requests/bundles.ts';
@@ -72,11 +72,8 @@ export class Bundles implements BundleCommits {
       ...contentsOf(half),
       isTraced: properties.has(REGION_PROPERTY),
     });
-    const parts = new Parts(
-      this.#options,
-      messages,
-      properties.get(MESSAGE_PROPERTY.sender) ?? null,
-    );
+    const sender = properties.get(MESSAGE_PROPERTY.sender) ?? null;
+    const parts = new Parts(this.#options, messages, { sender, key: onceKeyOf(half) });
     try {
       for (let waits = parts.waits(); waits.length > 0; waits = parts.waits())
         await Promise.all(waits);
@@ -105,11 +102,9 @@ export class Bundles implements BundleCommits {
     const head = isHalf ? bundle : { ...bundle, body: summaryOf(bundle.body, messages) };
     // The parts are charged in its place.
     const send = pendingSendOf({ ...request, messages: [head], quotaUser: undefined });
-    const parts = new Parts(
-      this.#options,
-      messages,
-      clientId === undefined ? null : senderOf(clientId),
-    );
+    const sender = clientId === undefined ? null : senderOf(clientId);
+    const key = bundle.userProperties[ONCE_PROPERTY.key] ?? null;
+    const parts = new Parts(this.#options, messages, { sender, key });
     const charges = messages.map((message) => ({
       ...pendingSendOf({ messages: [message] }),
       quotaUser,

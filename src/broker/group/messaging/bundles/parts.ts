@@ -7,6 +7,7 @@
 import { assert } from '../../../../base/assert.ts';
 import { refusalOfPart } from '../../../../protocol/bundles/bundle-body.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
 import { encodeMessageRecord } from '../../../../protocol/message/message-record.ts';
 import { ONCE_PROPERTY } from '../../../../protocol/message/once-key.ts';
 import { storedMessageOf } from '../../../../protocol/message-contents.ts';
@@ -27,12 +28,18 @@ export interface PartsOptions extends GroupContext {
   readonly places: PartPlaces;
 }
 
+/** What each part records of its bundle. */
+interface Origin {
+  readonly sender: string | null;
+  readonly key: string | null;
+}
+
 export class Parts {
   /** What `take` has returned. */
   jobs: readonly JoinedJob[] = [];
   readonly #options: PartsOptions;
   readonly #messages: readonly OutgoingMessage[];
-  readonly #sender: string | null;
+  readonly #origin: Origin;
   /** By position, the parts for topics with a period. They keep what their look-ups have found. */
   readonly #keyed = new Map<number, PendingSend>();
   /** By topic. Valid for one turn. */
@@ -40,10 +47,10 @@ export class Parts {
   /** It waits for `take`, because the retry of a stored bundle gets its receipt whatever has changed since. */
   #refusal: BrokerError | null = null;
 
-  constructor(options: PartsOptions, messages: readonly OutgoingMessage[], sender: string | null) {
+  constructor(options: PartsOptions, messages: readonly OutgoingMessage[], origin: Origin) {
     this.#options = options;
     this.#messages = messages;
-    this.#sender = sender;
+    this.#origin = origin;
   }
 
   /** @throws the error if it is no refusal */
@@ -75,15 +82,14 @@ export class Parts {
    */
   take(check: (message: OutgoingMessage) => void): readonly JoinedJob[] {
     if (this.#refusal !== null) throw this.#refusal;
-    const { places, proposer, storeHost } = this.#options;
+    const { places, proposer } = this.#options;
     const [records, taken]: [PartRecord[], Set<string>] = [[], new Set()];
     for (const [at, sent] of this.#messages.entries()) {
       try {
         check(sent);
         const message = this.#judges.has(sent.topic) ? this.#claim(at, sent, taken) : sent;
         if (message === undefined) continue;
-        const stored = storedMessageOf(message, this.#sender, unqueuedAt(0), storeHost);
-        records.push({ message, record: encodeMessageRecord(stored) });
+        records.push({ message, record: this.#recordOf(message) });
       } catch (error) {
         throw error instanceof BrokerError ? refusalOfPart(at, error) : error;
       }
@@ -95,6 +101,14 @@ export class Parts {
   /** Call this when the proposal has ended, or there will be none. */
   settle(): void {
     for (const judge of this.#judges.values()) judge.settle();
+  }
+
+  #recordOf(message: OutgoingMessage): Uint8Array {
+    const { key, sender } = this.#origin;
+    const stored = storedMessageOf(message, sender, unqueuedAt(0), this.#options.storeHost);
+    if (key === null) return encodeMessageRecord(stored);
+    const properties = new Map(stored.properties).set(MESSAGE_PROPERTY.bundleKey, key);
+    return encodeMessageRecord({ ...stored, properties });
   }
 
   #claim(at: number, { topic, userProperties }: OutgoingMessage, taken: Set<string>) {

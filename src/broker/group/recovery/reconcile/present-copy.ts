@@ -38,6 +38,7 @@ import { groupOfRetryTopic } from '../../../common/names.ts';
 import { type GroupContext, otherBrokerGroups } from '../../core/context.ts';
 import { readCarriedAt } from '../../core/messages/message-reader.ts';
 import { offsetsOfId } from '../../core/messages/same-id.ts';
+import { bundleKeyOf } from './lost-parts.ts';
 import type { LostRecord } from './lost-records.ts';
 
 /** @param forkOffset in the broker group that lost the message, whose lost leader knew the equal messages before that; else 0 */
@@ -49,8 +50,8 @@ export async function hasCopy(
   const { form, hasEquals, message } = lost;
   if (hasTwin(lost)) return false;
   // A producer that committed had its answer, so a later send began another transaction.
-  const mayBeRetried =
-    !hasEquals && form !== 'committed' && !isClassic(message) && !isLetter(message);
+  const isNamedById = !isClassic(message) || bundleKeyOf(message) !== null;
+  const mayBeRetried = !hasEquals && form !== 'committed' && isNamedById && !isLetter(message);
   // An earlier try may have arrived late. Any other may be an old message that was carried forward or released since.
   const bornFromMs = forkOffset > 0 && form === 'plain' ? 0 : message.bornTimestampMs;
   for await (const copy of equalsOf(context, lost, forkOffset)) {

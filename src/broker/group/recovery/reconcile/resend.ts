@@ -24,7 +24,7 @@ import {
 } from '../../../../store/state/features/reconcile/resent-ranges.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type OutgoingMessage } from '../../../common/broker-api.ts';
-import { isLiteHome, quoted } from '../../../common/names.ts';
+import { BUNDLE_TOPIC, isLiteHome, quoted } from '../../../common/names.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { commandRecord, type EncodedRecord } from '../../core/leader/proposer.ts';
 import { groupNotFound } from '../../core/metadata/metadata.ts';
@@ -48,6 +48,7 @@ import {
   sentContentsOf,
 } from '../../messaging/put-back/put-back.ts';
 import { StoringGroups } from '../../messaging/put-back/storing-group.ts';
+import { isSuperseded, withDelayOfPart } from './lost-parts.ts';
 import { type LostRecord, lostRecordsOf, notLost } from './lost-records.ts';
 import { copiesElsewhere, hasCopy, resentCopyOf } from './present-copy.ts';
 import { everStranded } from './stranded-logs.ts';
@@ -140,9 +141,13 @@ class Resend {
     if (isWithdrawn) return record('withdrawn');
     if (elsewhere === 'found' || (await this.#hasCopy(lost))) return record('present');
     if (elsewhere !== undefined) throw elsewhere;
+    if (await isSuperseded(this.#context, message)) return record('present');
     if (lost.mayBeRecalled) throw new BrokerError('forbidden', MAY_BE_RECALLED);
     const group = sendingGroupOf(message);
-    if (group === null) this.#checkTopic(contents.topic);
+    if (contents.topic === BUNDLE_TOPIC) {
+      if (isDryRun) return end('lacking');
+      await this.#context.metadata.topicForSend(BUNDLE_TOPIC);
+    } else if (group === null) this.#checkTopic(contents.topic);
     else if (state.group(group) === null) throw groupNotFound(group);
     checkOldMessage(message);
     const isDue = form === 'plain' || form === 'committed';
@@ -302,19 +307,21 @@ function lostOf(request: LostResendRequest, term: Term, hasStranded: boolean): r
   if (isOfFailover && incarnationOf(lostTerm) >= incarnationOf(term)) {
     throw notLost(`the broker group has not failed over since term ${lostTerm}`);
   }
-  return lostRecordsOf(messages).map((each) => {
-    const { coveredFrom: from, form, message } = each;
-    const contents = sentContentsOf(message);
-    if (isLiteHome(message.topic) && (contents.liteTopic === undefined || form !== 'plain')) {
-      throw notLost('one is among lite topics, but is not a lite message');
-    }
-    const note = commandRecord({
-      kind: 'resendAdvance',
-      lostTerm,
-      from,
-      to: message.physicalOffset,
-      ...(lostBy !== undefined && { lostBy }),
+  return lostRecordsOf(messages)
+    .map(withDelayOfPart)
+    .map((each) => {
+      const { coveredFrom: from, form, message } = each;
+      const contents = sentContentsOf(message);
+      if (isLiteHome(message.topic) && (contents.liteTopic === undefined || form !== 'plain')) {
+        throw notLost('one is among lite topics, but is not a lite message');
+      }
+      const note = commandRecord({
+        kind: 'resendAdvance',
+        lostTerm,
+        from,
+        to: message.physicalOffset,
+        ...(lostBy !== undefined && { lostBy }),
+      });
+      return { ...each, contents, notes: [note] };
     });
-    return { ...each, contents, notes: [note] };
-  });
 }
