@@ -116,6 +116,16 @@ test('a bundle goes to the broker group that has the keys, and is refused if two
   equal(parts(), ' | da | 0 c');
 });
 
+test('a conflict of keys is told only when the first bundle has arrived', async (t) => {
+  const { b, sendAll, setPeriod } = await open(t);
+  await setPeriod(LEDGER, 'broker-a');
+  b.isSilent = true;
+  await rejects(sendAll(PAYMENT.slice(0, 1), keyed('k')), { code: 'timeout' });
+  await rejects(sendAll(PAYMENT.slice(2), keyed('k')), { code: 'timeout' });
+  b.isSilent = false;
+  await rejects(sendAll(PAYMENT.slice(2), keyed('k')), /ONCE_CONFLICT/);
+});
+
 test('a key on the bundle stores it once across a move of its topic', async (t) => {
   const { carryOut, parts, sendAll, setPeriod } = await open(t);
   await setPeriod(LEDGER, 'broker-c');

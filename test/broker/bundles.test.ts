@@ -6,7 +6,7 @@ import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { NEVER } from '../../src/broker/common/call-scope.ts';
 import { authorizedGateway } from '../../src/broker/front/access/authorized-gateway.ts';
 import { askToStore } from '../../src/broker/front/bundles.ts';
-import { bundleOf } from '../../src/protocol/bundles/bundle-records.ts';
+import { bundleOf } from '../../src/protocol/bundles/bundle-reference.ts';
 import { REQUEST_CODE as REQUEST } from '../../src/protocol/remoting/codes.ts';
 import { openBothPorts } from './both-ports.ts';
 import { type Fixture, openBroker, outgoing } from './broker-fixture.ts';
@@ -128,8 +128,10 @@ test('the limits and the form of a bundle', async (t) => {
   equal(partsAt(s), `${'a'.repeat(1_000)} dca`);
 });
 
-test('level 6 refuses a bundle', async (t) => {
-  const s = await open(t, { featureLevel: 6 });
+test('level 6 refuses a bundle, and a topic for one', async (t) => {
+  const s = scene(await openBroker({ featureLevel: 6 }));
+  t.after(() => s.broker.close());
+  await rejects(s.change(LEDGER), { code: 'unsupported' });
   await rejects(s.sendAll(PAYMENT), { code: 'unsupported' });
 });
 

@@ -4,6 +4,7 @@ import { sizeText } from '../../base/size-text.ts';
 import type { Located } from '../../client/every-group.ts';
 import type { MessageTrace } from '../../client/read-trace.ts';
 import type { DeliveredMessage, TraceEvent } from '../../protocol/broker-api.ts';
+import { BUNDLE_PROPERTY, type BundleReference, bundleOf } from '../../protocol/bundles/bundle-reference.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   type Column,
@@ -50,6 +51,7 @@ export function traceText(trace: TracedMessage, paint: Paint): string {
     ...(message.keys.length === 0 ? [] : [`keys ${message.keys.join(' ')}`]),
     `stored on ${day}`,
   ];
+  const bundle = bundleIn(message);
   const notes = groups.map(
     (each) =>
       `now, group ${each.group}: ${each.state === 'passed' ? 'past the message' : groupText(each)}`,
@@ -66,11 +68,20 @@ export function traceText(trace: TracedMessage, paint: Paint): string {
   const lines = [
     `message ${paint(printable(message.messageId), 'bold')}`,
     paint(printable(facts.join(', ')), 'dim'),
+    ...(bundle === null ? [] : [paint(printable(bundleText(bundle)), 'dim')]),
     '',
     ...tableLines(COLUMNS, rows, paint),
     ...(notes.length === 0 ? [] : ['', ...notes.map(printable)]),
   ];
   return `${lines.join('\n')}\n`;
+}
+
+function bundleIn({ messageId, userProperties }: DeliveredMessage) {
+  return bundleOf(messageId, userProperties[BUNDLE_PROPERTY]);
+}
+
+function bundleText({ count, messageId, number, topic }: BundleReference): string {
+  return `part ${number} of ${count} of bundle ${messageId} in ${topic}`;
 }
 
 function detailsOf(each: TraceEvent, ownTopic: string, timeOf: (atMs: number) => string): string {
@@ -139,6 +150,7 @@ export function traceJson(trace: TracedMessage): string {
     brokerGroup,
     messageId: message.messageId,
     keys: message.keys,
+    bundle: bundleIn(message),
     events: trace.events.map(eventObject),
     groups: trace.groups.map(({ group, state }) => ({ group, state })),
     isPurged,

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { BUNDLE_PROPERTY, type BundleReference, bundleOf } from '../../protocol/bundles/bundle-reference.ts';
 import type { FoundView } from '../api.ts';
 import type { BodyView } from '../api-messages.ts';
 import { plainText, sizeText } from '../format.ts';
@@ -68,6 +69,18 @@ function Json({ pieces }: { readonly pieces: readonly JsonPiece[] }): VNode {
   );
 }
 
+function Bundle({ bundle: { count, messageId, number } }: { readonly bundle: BundleReference }): VNode {
+  const { messages } = useWords();
+  return (
+    <>
+      <a href={linkTo('messages', '', { id: messageId })}>
+        <Foreign text={messageId} />
+      </a>{' '}
+      <span class="quiet">{messages.partOf(number, count)}</span>
+    </>
+  );
+}
+
 export function placeOf({ brokerGroup, message }: FoundView): string {
   const { messageId, queueId, queueOffset, topic } = message;
   return [brokerGroup, topic, queueId, queueOffset, messageId].join(' ');
@@ -84,6 +97,7 @@ export function MessageCard({
   const { heldUntilMs, message } = found;
   const { keys, messageGroup, messageId, queueId, queueOffset, tag, topic } = message;
   const properties = Object.entries(message.userProperties);
+  const bundle = bundleOf(messageId, message.userProperties[BUNDLE_PROPERTY]);
   const foreign = (text: string): VNode => <Foreign key={text} text={text} />;
   return (
     <article class="card message">
@@ -102,6 +116,7 @@ export function MessageCard({
           ...(messageGroup === undefined
             ? []
             : [[messages.messageGroup, foreign(messageGroup)] as const]),
+          ...(bundle === null ? [] : [[messages.bundle, <Bundle key="bundle" bundle={bundle} />] as const]),
         ]}
       />
       {properties.length > 0 && (

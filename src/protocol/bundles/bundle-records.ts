@@ -4,12 +4,9 @@ import { MESSAGE_PROPERTY } from '../message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../message/message-record.ts';
 import type { MessageContents } from '../requests/contents.ts';
 import { namespaceOfBundleTopic } from '../reserved-topics.ts';
+import { BUNDLE_PROPERTY, type BundleReference, bundleOf, partIdOf } from './bundle-reference.ts';
 import { type Part, parseBundle } from './bundle-body.ts';
 
-/** Its value is `TOPIC ID NUMBER/COUNT`. */
-export const BUNDLE_PROPERTY = 'BUNDLE_REF';
-
-const REFERENCE = /^(\S+) (.+) (\d{1,4})\/(\d{1,4})$/;
 const COPY_MARKS = [
   MESSAGE_PROPERTY.deadLetterOriginTopic,
   MESSAGE_PROPERTY.originMessageId,
@@ -17,27 +14,6 @@ const COPY_MARKS = [
 ];
 const SUMMARY_START = '{"sha256":"';
 const DIGEST_LENGTH = 64;
-
-export interface BundleReference {
-  readonly topic: string;
-  readonly messageId: string;
-  /** From 1. */
-  readonly number: number;
-  readonly count: number;
-}
-
-/** Classic tools read an id as hexadecimal bytes. @param number from 1 */
-export function partIdOf(bundleId: string, number: number): string {
-  return bundleId + number.toString(16).toUpperCase().padStart(4, '0');
-}
-
-/** @returns null unless the message is a part. One that only has the copied properties of a part has another id */
-export function bundleOf(messageId: string, reference: string | undefined): BundleReference | null {
-  const [, topic, id, number, count] = REFERENCE.exec(reference ?? '') ?? [];
-  if (topic === undefined || id === undefined || partIdOf(id, Number(number)) !== messageId)
-    return null;
-  return { topic, messageId: id, number: Number(number), count: Number(count) };
-}
 
 /** @returns null also for a retry or a dead letter of a part */
 export function bundleOfStored(message: StoredMessage): BundleReference | null {

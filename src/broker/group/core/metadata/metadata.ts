@@ -6,8 +6,9 @@
 import { assert } from '../../../../base/assert.ts';
 import type { Term } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { MESSAGE_TYPES } from '../../../../protocol/message/message-types.ts';
-import { isBuiltIn } from '../../../../protocol/reserved-topics.ts';
+import { isBuiltIn, isBundleTopic } from '../../../../protocol/reserved-topics.ts';
 import type {
   DerivedState,
   GroupConfig,
@@ -30,7 +31,7 @@ import {
 import type { DiskSpaceGate } from '../leader/disk-space-gate.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import { liteHomeKey, type MessageLocks } from '../leader/message-locks.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { commandRecord, FeatureNotYet, type Proposer } from '../leader/proposer.ts';
 import { ReservedNames } from '../leader/reserved-names.ts';
 import type { Capacity } from './capacity.ts';
 import type { GroupUses } from './group-uses.ts';
@@ -245,6 +246,8 @@ export class Metadata {
   ): Command | null {
     const known = this.#state.topic(topic);
     if (known === null) this.#capacity.requireRoom('topics-max', topic, reserveCount);
+    // With a route, clients would send bundles to nodes of 0.6.0 too, which store them as one message.
+    if (known === null && isBundleTopic(topic) && this.#state.featureLevel < LEVEL_OF.bundles) throw new FeatureNotYet();
     const permission = wantedPermission ?? known?.permission ?? PERMISSION.read | PERMISSION.write;
     if (known !== null && known.queueCount >= queueCount && known.permission === permission) {
       return null;

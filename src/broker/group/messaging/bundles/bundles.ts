@@ -5,6 +5,7 @@
 import { refusalOfPart } from '../../../../protocol/bundles/bundle-body.ts';
 import { partMessagesOf, summaryOf } from '../../../../protocol/bundles/bundle-records.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
+import { hasReason } from '../../../../protocol/failures/reasons.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
@@ -87,8 +88,8 @@ export class Bundles implements BundleCommits {
     await this.#arrivals.of({ queues: queuesOf(parts.jobs), hopCount: 0 }, call);
   }
 
-  /** The first commit may have ended before its parts had arrived. Their topics are not known any more. */
-  commitAgain(call: ServeContext): Promise<void> {
+  /** Waits for the parts of an earlier bundle whose topics are not known. */
+  allArrived(call: ServeContext): Promise<void> {
     const topics = this.#options.state.holds.topicsDue(HOLD_KIND.outbound, ANY_QUEUE);
     return this.#arrivals.of({ queues: allQueuesOf(topics), hopCount: 0 }, call);
   }
@@ -131,7 +132,11 @@ export class Bundles implements BundleCommits {
       for (const { attempts } of charges) attempts[0]!.place = send.attempts[0]!.place; // each has one
       refundUnstored();
     }
-    if (send.refusal !== null) throw send.refusal;
+    if (send.refusal !== null) {
+      // The sender goes on as if the first bundle of the key were its own, and must not overtake it.
+      if (hasReason(send.refusal, 'onceKeyConflict')) await this.allArrived(call);
+      throw send.refusal;
+    }
     const receipt = receiptOf(state, send.attempts[0]!); // it has one
     const queues = receipt.duplicate ? allQueuesOf(request.topics) : queuesOf(parts.jobs);
     if (!isHalf) await this.#arrivals.of({ queues, hopCount: 0 }, call, receipt.brokerGroup);

@@ -1,6 +1,7 @@
 /** What two sends of one key must have in common: the expanded body, tag, keys, message group, flag and user properties. */
 import { hash } from 'node:crypto';
-import { BUNDLE_PROPERTY, digestOfBundle } from '../../../../protocol/bundles/bundle-records.ts';
+import { digestOfBundle } from '../../../../protocol/bundles/bundle-records.ts';
+import { BUNDLE_PROPERTY } from '../../../../protocol/bundles/bundle-reference.ts';
 import { verbatim, type Worded, worded } from '../../../../protocol/failures/reasons.ts';
 import { isListedIn } from '../../../../protocol/ignored-properties.ts';
 import {

@@ -68,7 +68,8 @@ export interface BundleCommits {
     call: ServeContext,
     store: (queued: StoredMessage, joined: readonly JoinedJob[]) => Promise<unknown>,
   ): Promise<void>;
-  commitAgain(call: ServeContext): Promise<void>;
+  /** The first commit may have ended before its parts had arrived. */
+  allArrived(call: ServeContext): Promise<void>;
 }
 
 export class EndTransaction {
@@ -109,7 +110,7 @@ export class EndTransaction {
           : await this.#decide(config, name, held, request, call);
       if (outcome === null) return { repeated: false };
       if (outcome === OUTCOMES[decision]) {
-        if (decision === 'commit' && isBundleTopic(topic)) await this.#bundles.commitAgain(call);
+        if (decision === 'commit' && isBundleTopic(topic)) await this.#bundles.allArrived(call);
         return { repeated: true };
       }
       const first = decision === 'commit' ? 'rollback' : 'commit';
