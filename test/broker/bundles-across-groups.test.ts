@@ -3,8 +3,10 @@ import { equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { bundle, LEDGER, type Line, PAYMENT, partsAt } from './bundle-scene.ts';
-import { aCluster, moveTo } from './move-scene.ts';
+import { diskOf, reconcile } from './lost-site.ts';
+import { aCluster, moveTo, retire } from './move-scene.ts';
 import { keyed } from './once-scene.ts';
+import { backUp, finishAll, restore } from './restore-scene.ts';
 
 /** The bundle topic and `audit` are in broker-a, `debits` is fixed in broker-b, and `credits` is spread with its order in broker-c. */
 async function open(t: TestContext) {
@@ -114,6 +116,40 @@ test('a bundle goes to the broker group that has the keys, and is refused if two
   await setPeriod('credits', 'broker-c');
   await rejects(sendAll(lines), { code: 'forbidden', message: /must be in one broker group/ });
   equal(parts(), ' | da | 0 c');
+});
+
+test('the records of bundles keep no broker group from retiring', async (t) => {
+  const { a, ask, c, carryOut, create } = await aCluster(t);
+  await create(1, false, LEDGER);
+  await create(1, true, 'audit');
+  for (const at of [c, a]) await ask(bundle(PAYMENT.slice(2), { topic: LEDGER }), at);
+  equal(await carryOut(retire('broker-c')), null);
+});
+
+test('site reconcile stores a lost bundle whole, unless its key was used again or its half message is left', async (t) => {
+  const scene = await open(t);
+  const { a, ask, b, groups, sendAll, setPeriod } = scene;
+  await setPeriod(LEDGER, 'broker-a');
+  const lines = (mark: string) => [...'12'].map((at) => ({ topic: 'audit', body: mark + at }));
+  const commit = (transactionId = '') =>
+    ask({ kind: 'transactionEnd', topic: LEDGER, transactionId, decision: 'commit' });
+  const half = (key: string) => sendAll(lines(key), keyed(key, { isTransactional: true }));
+  const early = await half('e');
+  const kept = backUp(a);
+  await commit(early.recallHandle);
+  await commit((await half('t')).recallHandle);
+  await sendAll(lines('k'), keyed('k'));
+  b.isSilent = true;
+  await rejects(sendAll([PAYMENT[0]!, ...lines('w')], keyed('w')), { code: 'timeout' });
+  const disk = diskOf(a);
+  const survivor = await restore(t, groups, 'broker-a', kept, 1);
+  b.isSilent = false;
+  await finishAll(scene, [survivor]);
+  await ask(bundle(lines('K'), keyed('k', { topic: LEDGER })), survivor);
+  for (let count = 0; count < 2; count++) await reconcile(survivor, [disk], '--resend');
+  await commit(early.recallHandle);
+  await scene.run();
+  equal(partsAt(survivor, b).replaceAll(' ', ''), 'K1K2t1t2w1w2e1e2|d');
 });
 
 test('a conflict of keys is told only when the first bundle has arrived', async (t) => {

@@ -100,7 +100,11 @@ export function ask<R extends BrokerRequest>(
   });
 }
 
-export function submit(gateway: BrokerGateway, request: WriteRequest, waiter: Waiter): void {
+export function submit(
+  gateway: Pick<BrokerGateway, 'call' | 'submit'>,
+  request: WriteRequest,
+  waiter: Waiter,
+): void {
   if (gateway.submit === undefined) settle(waiter, gateway.call(request, waiter));
   else gateway.submit(request, waiter);
 }

@@ -69,7 +69,7 @@ export type SourceMessage = Pick<OutgoingMessage, 'body'> &
   Partial<
     Pick<
       OutgoingMessage,
-      'tag' | 'keys' | 'userProperties' | 'messageGroup' | 'priority' | 'deliverAtMs'
+      'topic' | 'tag' | 'keys' | 'userProperties' | 'messageGroup' | 'priority' | 'deliverAtMs'
     >
   >;
 
@@ -77,6 +77,8 @@ export interface Reading {
   readonly input: UserInput;
   /** Reports ignored JSON members. */
   readonly note: (text: string) => void;
+  /** A JSON object may name its topic. Otherwise that member is ignored, as in the output of `consume`. */
+  readonly hasTopics?: boolean;
 }
 
 /** Whether each line or each JSON object becomes a message. */
@@ -93,7 +95,7 @@ export function inputNamed(text: string): { readonly path: string | null } | nul
  * @throws CliError with the line that cannot be sent, after the lines before it; UserFileError
  */
 export async function* messagesOf(
-  { input, note }: Reading,
+  reading: Reading,
   path: string | null,
   each: Each,
 ): AsyncGenerator<readonly SourceMessage[], void> {
@@ -107,7 +109,7 @@ export async function* messagesOf(
         const text = piece.text.replace(/[\r\n]$/, '');
         if (text.trim() === '') continue;
         const message =
-          each === 'json' ? fromJson(text, whereOf(piece), note) : { body: Buffer.from(text) };
+          each === 'json' ? fromJson(text, whereOf(piece), reading) : { body: Buffer.from(text) };
         if (message.body.length > BODY_SIZE_BYTES_MAX) throw tooLarge(whereOf(piece));
         messages.push(message);
       }
@@ -116,7 +118,7 @@ export async function* messagesOf(
     }
   }
   let decoder: TextDecoder | null = null;
-  for await (const part of input.open(path)) {
+  for await (const part of reading.input.open(path)) {
     decoder ??= streamDecoder(part);
     yield* messagesIn(splitter.push(decoded(decoder, part, whereOf(splitter.rest))));
     // Leaves room for base64 and escapes.
@@ -223,7 +225,7 @@ function timeOf(object: Record<string, unknown>, name: string, where: string): n
 }
 
 /** Accepts the output of `consume -o json` and `dlq export`, and ignores its positions and times. */
-function fromJson(line: string, where: string, note: Reading['note']): SourceMessage {
+function fromJson(line: string, where: string, { hasTopics, note }: Reading): SourceMessage {
   const value = objectOf(line, where);
   const { body, bodyBase64, tag, keys, properties, messageGroup, priority, onceKey } = value;
   const wrong = (name: string, what: string) =>
@@ -251,10 +253,13 @@ function fromJson(line: string, where: string, note: Reading['note']): SourceMes
     throw wrong('"properties"', 'not an object of strings');
   }
   if (!isAbsent(onceKey) && typeof onceKey !== 'string') throw wrong('"onceKey"', 'not a string');
+  const { topic } = hasTopics ? value : { topic: null };
+  if (!isAbsent(topic) && typeof topic !== 'string') throw wrong('"topic"', 'not a string');
   const once = oncePropertiesOf(onceKey ?? undefined, timeOf(value, 'onceSince', where));
   const deliverAtMs = timeOf(value, 'deliverAt', where);
   return {
     body: typeof body === 'string' ? Buffer.from(body) : fromBase64(String(bodyBase64), where),
+    ...(isAbsent(topic) ? {} : { topic }),
     ...(isAbsent(tag) ? {} : { tag }),
     ...(keyList.length > 0 && { keys: keyList }),
     userProperties: { ...(properties as Record<string, string> | undefined), ...once },

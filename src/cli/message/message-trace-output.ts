@@ -4,7 +4,11 @@ import { sizeText } from '../../base/size-text.ts';
 import type { Located } from '../../client/every-group.ts';
 import type { MessageTrace } from '../../client/read-trace.ts';
 import type { DeliveredMessage, TraceEvent } from '../../protocol/broker-api.ts';
-import { BUNDLE_PROPERTY, type BundleReference, bundleOf } from '../../protocol/bundles/bundle-reference.ts';
+import {
+  BUNDLE_PROPERTY,
+  type BundleReference,
+  bundleOf,
+} from '../../protocol/bundles/bundle-reference.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   type Column,

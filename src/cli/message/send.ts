@@ -31,6 +31,7 @@ import {
   wholeOf,
 } from './message-source.ts';
 import { newMessageOf, withMessaging } from './messaging.ts';
+import { atomicSenderOf, withAtomicOptions } from './send-atomic.ts';
 import { BATCH, sendMany } from './send-many.ts';
 import { previewSends } from './send-preview.ts';
 
@@ -53,6 +54,9 @@ interface SendOptions {
   readonly text?: true;
   readonly files?: readonly string[];
   readonly dryRun?: true;
+  readonly atomic?: true;
+  readonly bundleTopic?: string;
+  readonly bundleKey?: string;
   readonly each?: Each;
   readonly count: number;
   readonly size?: number;
@@ -65,7 +69,7 @@ type DeliveryTime =
   | { readonly atMs?: never; readonly afterMs: number };
 
 export function addSendCommand(program: Command, run: Run): Command {
-  return program
+  const command = program
     .command('send')
     .description('send a message, or many')
     .argument('<topic>', 'an existing topic')
@@ -114,9 +118,10 @@ export function addSendCommand(program: Command, run: Run): Command {
       parseCount('--in-flight', 1, IN_FLIGHT_MAX),
     )
     .addOption(brokerGroupOption())
-    .option('--dry-run', 'ask whether each message would be accepted, and store none')
+    .option('--dry-run', 'ask whether each message would be accepted, and store none');
+  return withAtomicOptions(command)
     .addHelpText('after', HELP)
-    .action((topic: string, body: string | undefined, options: SendOptions, command: Command) =>
+    .action((topic: string, body: string | undefined, options: SendOptions) =>
       run(command, (invocation) => send(invocation, topic, body, options), 'write'),
     );
 }
@@ -141,14 +146,15 @@ async function send(
 ): Promise<CliExit> {
   const { count, each, files, messageGroup, size } = options;
   const { input } = invocation.environment;
-  const reading = { input, note: onceEach(invocation.note) };
+  const reading = { input, note: onceEach(invocation.note), hasTopics: options.atomic === true };
   const source = options.text === true ? null : inputNamed(text ?? '');
   const complete = (own: SourceMessage) => messageOf(invocation, topic, own, options);
   const isOrdered = each !== undefined || files !== undefined || messageGroup !== undefined;
   const inFlight = options.inFlight ?? (isOrdered ? 1 : IN_FLIGHT_DEFAULT);
   const isBatched = isOrdered && options.inFlight === undefined;
   const many = { topic, complete, inFlight, isBatched, perSecond: options.rate ?? null };
-  const sendAll = options.dryRun === true ? previewSends : sendMany;
+  const atomic = atomicSenderOf(options);
+  const sendAll = atomic ?? (options.dryRun === true ? previewSends : sendMany);
   if (files !== undefined) {
     if (text !== undefined || count !== 1 || size !== undefined)
       throw usageError('--files cannot be combined with a body, --count or --size');
@@ -166,7 +172,7 @@ async function send(
   }
   const given = source === null ? Buffer.from(text ?? '') : await wholeOf(input, source.path);
   const own = { body: padded(given, size) };
-  if (count === 1 && options.dryRun !== true) return sendOne(invocation, complete(own));
+  if (count === 1 && sendAll === sendMany) return sendOne(invocation, complete(own));
   return sendAll(invocation, { ...many, messages: repeated(own, count), count });
 }
 
@@ -259,7 +265,8 @@ The lines of a file are stored in their order, in batches; --in-flight sends
 them singly, in any order. A JSON object is what \`consume -o json\` and
 \`dlq export\` print: body or bodyBase64, tag, keys, properties,
 messageGroup, priority. It may also have onceKey, and the times onceSince and
-deliverAt.
+deliverAt. With --atomic, up to 1,000 messages are one bundle, and an object
+may name another topic.
 
 Examples:
   mq-raft send orders "hello" --key A-1 --tag paid
@@ -267,6 +274,7 @@ Examples:
   mq-raft send payments "10 EUR" --once-key p-1
   mq-raft send orders --files outbox/*.xml --dry-run
   mq-raft dlq export billing | mq-raft send orders - --each json --rate 100
+  mq-raft send debits @payment.jsonl --each json --atomic
   mq-raft send reminders "call back" --deliver 2h30m
   mq-raft send orders --size 1k --count 10000
   mq-raft send orders "{}" --property source=shop -o json`;

@@ -14,7 +14,7 @@ const KEY_LENGTH = 16;
 export interface Leftovers {
   /** Commands that end a fault. */
   readonly restores: readonly (readonly string[])[];
-  /** Each has a consumer group of the same name. */
+  /** Each but a bundle topic has a consumer group of the same name. */
   readonly topics: readonly string[];
 }
 

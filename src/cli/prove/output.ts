@@ -55,6 +55,9 @@ export function checkRows(result: ProveResult): readonly CheckRow[] {
     retryCopies === 0 ? '' : `; not counted: ${countText(retryCopies)} copies made by retries`;
   const among: Partial<Record<FindingKind, string>> = {
     lost: `of ${all('acknowledged')} acknowledged${result.isDrained ? '' : `; ${all('owed')} had not arrived`}`,
+    ...(result.plan.hasBundles && {
+      partial: `of ${countText(totalOf(of('bundled'), 'delivered'))} bundled`,
+    }),
     storedTwice: `with ${all('retried')} retried sends${repeats}${excused}`,
     reordered: `of ${countText(totalOf(of('ordered'), 'delivered'))} ordered`,
     early: `of ${countText(totalOf(of('delayed'), 'delivered'))} delayed`,

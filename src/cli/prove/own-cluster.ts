@@ -12,6 +12,8 @@ import { type NodeState, shownState } from '../../client/node-state.ts';
 import { delay } from '../../io/pause.ts';
 import { AdminError } from '../../protocol/admin/admin.ts';
 import type { NodeHealth } from '../../protocol/admin/admin-report.ts';
+import { LEVEL_OF } from '../../protocol/level-of.ts';
+import { BUNDLE_TOPIC, isBundleTopic } from '../../protocol/reserved-topics.ts';
 import { errorReportOf } from '../invocation/cli-error.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { unaskedGroups } from '../invocation/silent-groups.ts';
@@ -123,6 +125,16 @@ export class OwnCluster {
     return stopped;
   }
 
+  async takesBundles(): Promise<boolean> {
+    const { admin, signal } = this.#invocation;
+    const answers = await mapBounded(this.groups, GROUPS_AT_ONCE_MAX, (group) =>
+      admin().of(group).question({ kind: 'members' }, { signal }),
+    );
+    return answers.every(
+      (each) => each.kind === 'members' && each.report.featureLevel >= LEVEL_OF.bundles,
+    );
+  }
+
   /** The topics that store or deliver a message within a second. */
   async busyTopics(): Promise<readonly string[]> {
     const { client, environment, signal } = this.#invocation;
@@ -153,6 +165,8 @@ export class OwnCluster {
       ...(type === 'keyed' && { onceMs: KEY_PERIOD_MS }),
     });
     await client.groupPut(topic, ATTEMPT_COUNT);
+    if (type === 'bundled')
+      await client.topicChange({ topic: BUNDLE_TOPIC + topic, mayCreate: true, messageTypes: [] });
   }
 
   account(topic: string) {
@@ -178,7 +192,7 @@ export async function deleteTopics(invocation: Invocation, topics: readonly stri
   const client = invocation.client();
   for (const [at, topic] of topics.entries()) {
     try {
-      await client.groupDelete(topic);
+      if (!isBundleTopic(topic)) await client.groupDelete(topic);
       await client.topicDelete(topic);
     } catch (error) {
       return { failure: failureText(invocation, error), left: topics.slice(at) };

@@ -17,6 +17,8 @@ export interface ProvePlan {
   readonly where: string;
   /** The server is not mq-raft: it has no keyed messages, status, account or `verify`. */
   readonly isForeign: boolean;
+  /** Every broker group has feature level 7, and a bundle of such messages fits in one body. */
+  readonly hasBundles: boolean;
   readonly seeds: readonly string[];
   readonly runId: string;
   readonly topicPrefix: string;
@@ -42,8 +44,10 @@ export interface ProvePlan {
   readonly reportPath: string;
 }
 
-export function typesOf({ isForeign }: ProvePlan): readonly MessageType[] {
-  return MESSAGE_TYPES.filter((type) => type !== 'keyed' || !isForeign);
+export function typesOf({ hasBundles, isForeign }: ProvePlan): readonly MessageType[] {
+  return MESSAGE_TYPES.filter((type) =>
+    type === 'bundled' ? hasBundles : type !== 'keyed' || !isForeign,
+  );
 }
 
 /** Each load process has its own topics, and a consumer group with the name of each. */

@@ -1,6 +1,7 @@
 /** From the options of `prove` to a plan that is safe for this cluster, or a refusal. Nothing is changed here. */
 import { join } from 'node:path';
 import { MINUTE_MS } from '../../base/durations.ts';
+import { KIB } from '../../base/sizes.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { shellWord } from '../invocation/command-words.ts';
 import { DEV_RECORD_FILE, parseDevRecord } from '../invocation/dev-record.ts';
@@ -16,6 +17,8 @@ import type { ProvePlan, Risk } from './plan.ts';
 
 const PROCESS_COUNT_DEFAULT_MAX = 8;
 const WATCH_MS_DEFAULT = 10 * MINUTE_MS;
+/** Three of these fit in the smallest `body-size-bytes-max`. */
+const PART_SIZE_BYTES_MAX = 16 * KIB;
 const RUN_ID_LENGTH = 8;
 const NAMES_SHOWN_MAX = 3;
 
@@ -80,6 +83,7 @@ export async function planOf(
         ? `the server at ${options.server?.join(', ')}`
         : `${clusterText(invocation)}, ${plural(cluster.nodes.length, 'node')}`,
     isForeign: cluster === null,
+    hasBundles: options.size <= PART_SIZE_BYTES_MAX && (await cluster?.takesBundles()) === true,
     seeds: options.server ?? (await cluster?.clientPorts()) ?? [],
     runId,
     topicPrefix: options.topics ?? `mq-raft-prove-${runId}`,

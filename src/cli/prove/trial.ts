@@ -3,6 +3,7 @@ import { countText } from '../../base/count-text.ts';
 import { MINUTE_MS, SECOND_MS } from '../../base/durations.ts';
 import { FINDING_KINDS, type FindingKind } from '../../client/load/ledger.ts';
 import { DELAY_MS, type TopicTally } from '../../client/load/loader.ts';
+import { BUNDLE_TOPIC } from '../../protocol/reserved-topics.ts';
 import { Interrupted } from '../invocation/environment.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
@@ -133,7 +134,10 @@ export class Trial {
     if (this.#fleet.processCount >= processCountMax) return false;
     const topics = topicsOf(plan, this.#fleet.processCount);
     if (cluster !== null) {
-      journal.note({ topics: [...journal.left.topics, ...topics.map(({ name }) => name)] });
+      const names = topics.flatMap(({ name, type }) =>
+        type === 'bundled' ? [name, BUNDLE_TOPIC + name] : name,
+      );
+      journal.note({ topics: [...journal.left.topics, ...names] });
       for (const { name, type } of topics) await cluster.createTopic(name, type);
     }
     const clockSlackMs = Math.max(0, ...(cluster?.nodes ?? []).map(({ aheadMs }) => aheadMs));

@@ -52,6 +52,7 @@ export interface Verdict {
 
 export const FINDING_LABELS: Readonly<Record<FindingKind, string>> = {
   lost: 'lost',
+  partial: 'missing from a bundle',
   storedTwice: 'stored twice',
   reordered: 'reordered',
   early: 'delivered early',

@@ -146,3 +146,21 @@ test('latencies of two processes add up to quantiles within 4 %', () => {
     ok(ratio >= 1 && ratio <= 1.04, `${share}: ${ratio}`);
   }
 });
+
+test('a part makes the others of its bundle owed, also without an answer', () => {
+  const { get, ledger } = aLedger();
+  for (const bundle of [
+    ['a', 'b', 'c'],
+    ['x', 'y'],
+  ]) {
+    for (const id of bundle) ledger.sending(id, { bundle });
+    for (const id of bundle) ledger.answered(id, 'unknown');
+  }
+  const open = () => [ledger.counts.owed, ...ledger.missingParts()];
+  deepEqual(open(), [0]);
+  get('b', '0');
+  deepEqual(open(), [2, 'a', 'c']);
+  get('a', '1');
+  get('c', '2');
+  deepEqual(open(), [0]);
+});

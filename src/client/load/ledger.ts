@@ -7,6 +7,7 @@
 
 export const FINDING_KINDS = [
   'lost',
+  'partial',
   'storedTwice',
   'reordered',
   'early',
@@ -28,6 +29,8 @@ export interface Sending {
   readonly dueAtMs?: number | undefined;
   /** The messages of one group are sent one at a time. */
   readonly messageGroup?: string | undefined;
+  /** The ids of all messages of its bundle. */
+  readonly bundle?: readonly string[] | undefined;
 }
 
 /** `aborted`: rolled back, or certainly refused. `unknown`: it may be stored, now or later. */
@@ -59,6 +62,8 @@ interface Entry extends Sending {
   readonly sequence: number;
   outcome: SendOutcome | null;
   mayRepeat: boolean;
+  /** It was acknowledged, or another part of its bundle has come. */
+  isOwed: boolean;
   isDelivered: boolean;
   isFinished: boolean;
   readonly copies: Copy[];
@@ -79,7 +84,7 @@ export class Ledger {
     confirmed: 0,
     /** Second copies of messages whose send was retried. No promise excludes them. */
     retryCopies: 0,
-    /** Acknowledged, and not delivered yet. */
+    /** Known to be stored, and not delivered yet. */
     owed: 0,
   };
   readonly #options: LedgerOptions;
@@ -99,8 +104,10 @@ export class Ledger {
   }
 
   /** Call it before the first try. */
-  sending(id: string, { dueAtMs, messageGroup }: Sending = {}): void {
+  sending(id: string, { bundle, dueAtMs, messageGroup }: Sending = {}): void {
     this.#entries.set(id, {
+      bundle,
+      isOwed: false,
       dueAtMs,
       messageGroup,
       sequence: this.counts.sent++,
@@ -125,7 +132,7 @@ export class Ledger {
     if (entry === undefined) return;
     entry.outcome = outcome;
     this.counts[outcome]++;
-    if (outcome === 'acknowledged' && !entry.isDelivered) this.counts.owed++;
+    if (outcome === 'acknowledged') this.#owe(entry);
     if (outcome === 'aborted' && entry.isDelivered) this.#find('rolledBack', id, 'was delivered');
     this.#maybeFinish(id, entry);
   }
@@ -172,11 +179,26 @@ export class Ledger {
       if (outcome === 'acknowledged' && !isDelivered) yield id;
   }
 
+  /** The messages that nobody has got, although another part of their bundle has come. */
+  *missingParts(): Generator<string> {
+    // A forgotten message was delivered.
+    const hasCome = (id: string) => this.#entries.get(id)?.isDelivered !== false;
+    for (const [id, { bundle, isDelivered }] of this.#entries)
+      if (!isDelivered && bundle?.some(hasCome)) yield id;
+  }
+
+  #owe(entry: Entry | undefined): void {
+    if (entry === undefined || entry.isOwed || entry.isDelivered) return;
+    entry.isOwed = true;
+    this.counts.owed++;
+  }
+
   #onFirstDelivery(id: string, entry: Entry, atMs: number): void {
     const { dueAtMs = -Infinity, messageGroup, outcome, sequence } = entry;
     entry.isDelivered = true;
     this.counts.delivered++;
-    if (outcome === 'acknowledged') this.counts.owed--;
+    if (entry.isOwed) this.counts.owed--;
+    for (const other of entry.bundle ?? []) this.#owe(this.#entries.get(other));
     if (outcome === 'aborted') this.#find('rolledBack', id, 'was delivered');
     if (atMs < dueAtMs) this.#find('early', id, `came ${Math.ceil(dueAtMs - atMs)} ms too early`);
     if (messageGroup === undefined) return;

@@ -6,13 +6,21 @@ import { setMaxListeners } from 'node:events';
 import { SECOND_MS } from '../../base/durations.ts';
 import type { Clock } from '../../io/clock.ts';
 import { pause } from '../../io/pause.ts';
+import { BUNDLE_TOPIC } from '../../protocol/reserved-topics.ts';
 import type { NewMessage, ReceivedMessage } from '../messaging/messages.ts';
 import type { ClientTarget, MessagingClient } from '../messaging/messaging-client.ts';
 import { MessagingError } from '../messaging/messaging-error.ts';
 import { type Latencies, recordLatency } from './latencies.ts';
 import { type Finding, type FindingKind, Ledger, type SendOutcome } from './ledger.ts';
 
-export const MESSAGE_TYPES = ['plain', 'ordered', 'delayed', 'transactional', 'keyed'] as const;
+export const MESSAGE_TYPES = [
+  'plain',
+  'ordered',
+  'delayed',
+  'transactional',
+  'keyed',
+  'bundled',
+] as const;
 export type MessageType = (typeof MESSAGE_TYPES)[number];
 
 /** Each type but plain gets one of this many sends. */
@@ -32,10 +40,11 @@ const FINISHED_COUNT_MAX = 100_000;
 const EXAMPLES_PER_KIND_MAX = 5;
 const MESSAGE_GROUP_COUNT = 128;
 export const DELAY_MS = 2_000;
+const PART_COUNT = 3;
 const ROLLBACK_EVERY = 4;
 /** Every second key is sent again after this many others, so that repeats span faults. */
 const REPEAT_DISTANCE = 50;
-const POLLER_COUNTS = { plain: 6, ordered: 2, delayed: 2, transactional: 2, keyed: 2 };
+const POLLER_COUNTS = { plain: 6, ordered: 2, delayed: 2, transactional: 2, keyed: 2, bundled: 2 };
 const RECEIVE_COUNT = 256;
 /** A consumer that has caught up waits, so that its polls get batches. */
 const LINGER = { belowCount: 16, ms: 50 };
@@ -44,7 +53,7 @@ const ID_PROPERTY = 'proveId';
 
 export type LoadClient = Pick<
   MessagingClient,
-  'send' | 'transaction' | 'answerTransactions' | 'receive' | 'close'
+  'send' | 'sendAll' | 'transaction' | 'answerTransactions' | 'receive' | 'close'
 >;
 
 export interface LoaderPlan extends ClientTarget {
@@ -180,6 +189,13 @@ export class Loader {
     if (order === 'end')
       for (const id of this.#topics.flatMap(({ ledger }) => [...ledger.owed()]))
         this.#onFinding({ kind: 'lost', id, what: `${id} was acknowledged and never delivered` });
+    if (order === 'end')
+      for (const id of this.#topics.flatMap(({ ledger }) => [...ledger.missingParts()]))
+        this.#onFinding({
+          kind: 'partial',
+          id,
+          what: `${id} never came, but others of its bundle did`,
+        });
     const sample = this.#sample;
     this.#sample = emptySample();
     sample.gapMs = Math.max(sample.gapMs, nowMs - this.#answeredAtMs);
@@ -230,7 +246,11 @@ export class Loader {
     const begunAtMs = this.#world.clock.monotonicMs();
     this.#inFlightCount++;
     this.#sample.begunCount++;
-    const isAnswered = await (isRepeat ? this.#repeatKey() : this.#sendNew(topic));
+    const isAnswered = await (isRepeat
+      ? this.#repeatKey()
+      : topic.type === 'bundled'
+        ? this.#sendBundle(topic)
+        : this.#sendNew(topic));
     this.#inFlightCount--;
     if (!isAnswered) return;
     const nowMs = this.#world.clock.monotonicMs();
@@ -273,6 +293,26 @@ export class Loader {
     if (!isAnswered) this.#sample.troubleCount++;
     if (messageGroup !== undefined) this.#freeGroups.push(messageGroup);
     if (type === 'keyed' && isAnswered && sequence % 2 === 0) this.#keysToRepeat.push(message);
+    return isAnswered;
+  }
+
+  /** Message groups put the parts into different queues. Bundles overlap, so their order is not checked. */
+  async #sendBundle({ ledger, name, type }: Topic): Promise<boolean> {
+    const first = ledger.counts.sent;
+    const bundle = Array.from({ length: PART_COUNT }, (_, at) => this.#idOf(type, first + at));
+    const parts = bundle.map((id, at) => {
+      ledger.sending(id, { bundle });
+      const part = { topic: name, body: this.#bodyOf(id), properties: { [ID_PROPERTY]: id } };
+      return at === 0 ? part : { ...part, messageGroup: id };
+    });
+    const onRetry = (): void => {
+      this.#sample.troubleCount++;
+      for (const id of bundle) ledger.retrying(id);
+    };
+    const options = { topic: BUNDLE_TOPIC + name, onRetry };
+    const isAnswered = await this.#succeeds(() => this.#world.client.sendAll(parts, options));
+    for (const id of bundle) ledger.answered(id, isAnswered ? 'acknowledged' : 'unknown');
+    if (!isAnswered) this.#sample.troubleCount++;
     return isAnswered;
   }
 

@@ -2,6 +2,7 @@
 import { EventEmitter } from 'node:events';
 import { sharedSignalOf } from '../../base/abort-listeners.ts';
 import { MESSAGE_TYPE, RESOLUTION } from '../../protocol/grpc-v2/enums.ts';
+import { isBundleTopic } from '../../protocol/reserved-topics.ts';
 import {
   checkAtLeast,
   checkedMessage,
@@ -10,6 +11,7 @@ import {
   checkSubscription,
   type Warn,
 } from './arguments.ts';
+import { type BundleOptions, bundleOf, confirmed, type NewPart } from './bundles.ts';
 import {
   type BatchHandler,
   Consumer,
@@ -34,6 +36,7 @@ import {
 } from './messages.ts';
 import { closedError, type MessagingError } from './messaging-error.ts';
 import { encodedRequest } from './node-channel.ts';
+import { type PipelineHandler, type PipelineOptions, pipelineHandler } from './pipeline.ts';
 import { type Prepared, Producer, type Stored } from './producer.ts';
 import { addressesOf } from './route.ts';
 import { Routes, type RoutesOptions } from './routes.ts';
@@ -139,6 +142,14 @@ export class MessagingClient extends EventEmitter<ClientEvents> implements Async
     return this.#send(message, options, false);
   }
 
+  /** Stores all of the messages or none, whatever their topics. Resolves when all are in their queues. @throws MessagingError */
+  sendAll(
+    messages: readonly NewPart[],
+    options: BundleOptions & SendOptions = {},
+  ): Promise<Receipt> {
+    return this.#sendAll(messages, options, false);
+  }
+
   /** Resolves when few sends are unfinished. A loop that does not await its sends awaits this. */
   ready(): Promise<void> {
     return this.#producer.below(SENDS.readyBytesMax);
@@ -225,6 +236,13 @@ export class MessagingClient extends EventEmitter<ClientEvents> implements Async
     );
   }
 
+  /** Like `consume`. What `handle` returns or publishes is stored once for each input, before that is acknowledged. */
+  pipeline<T extends Topic>(options: PipelineOptions<T>, handle: PipelineHandler<T>): Consumer {
+    const { bundleTopic: _topic, keyOf: _keyOf, ...subscription } = options;
+    const handler = pipelineHandler(options, handle, (...bundle) => this.sendAll(...bundle));
+    return this.consume(subscription, handler);
+  }
+
   /** For `for await`. The loop must call `ack()`; otherwise the message comes again. */
   messages<T extends Topic>(
     options: Omit<ConsumeOptions<T>, 'concurrency'>,
@@ -236,14 +254,17 @@ export class MessagingClient extends EventEmitter<ClientEvents> implements Async
 
   /**
    * The message is delivered if `work` returns true, and never if it returns false. If it throws, the database may have
-   * committed all the same. Then, and if the process dies, the question goes to {@link answerTransactions}.
+   * committed all the same. Then, and if the process dies, the question goes to {@link answerTransactions}. Several
+   * messages are a bundle, which needs the option `topic`.
    */
   async transaction<T extends Topic>(
-    message: NewMessage<T>,
+    message: NewMessage<T> | readonly NewPart[],
     work: () => Promise<boolean>,
-    options: SendOptions = {},
+    options: BundleOptions & SendOptions = {},
   ): Promise<boolean> {
-    const half = await this.#send(message, options, true);
+    const half = await (isBundle(message)
+      ? this.#sendAll(message, options, true)
+      : this.#send(message, options, true));
     const outcome: unknown = await work();
     // The string 'rollback', which `decide` uses, would otherwise count as true.
     const isDone = outcome === 'rollback' ? false : (outcome as boolean);
@@ -300,6 +321,16 @@ export class MessagingClient extends EventEmitter<ClientEvents> implements Async
       else this.#options.onUnheard(error);
     });
 
+  async #sendAll(
+    messages: readonly NewPart[],
+    options: BundleOptions & SendOptions,
+    isTransactional: boolean,
+  ): Promise<Stored> {
+    const { check, message } = bundleOf(messages, options, this.#options.warn);
+    if (check !== null) await check;
+    return confirmed(await this.#send(message, options, isTransactional));
+  }
+
   /** A message that cannot be sent keeps its place for a moment, so that the sends behind it in its order fail too. */
   #send(
     message: NewMessage<Topic>,
@@ -335,7 +366,13 @@ export class MessagingClient extends EventEmitter<ClientEvents> implements Async
     const messages = [wireMessageOf(message, messageId, type, clock.wallMs())];
     const shape =
       type === MESSAGE_TYPE.normal ? '' : `${type} ${priority} ${liteTopic} ${messageGroup}`;
-    return { messageId, messageGroup, shape, bytes: encodedRequest('sendMessage', { messages }) };
+    // Each bundle is a send of its own.
+    return {
+      messageId,
+      messageGroup,
+      shape: isBundleTopic(message.topic) ? messageId : shape,
+      bytes: encodedRequest('sendMessage', { messages }),
+    };
   }
 
   async #end(
@@ -390,6 +427,10 @@ export class MessagingClient extends EventEmitter<ClientEvents> implements Async
     const { clientId, clock, newId } = this.#options;
     return { routes: this.#routes, clock, newId, clientId: `${clientId}@${++this.#sessionCount}` };
   }
+}
+
+function isBundle(given: NewMessage<Topic> | readonly NewPart[]): given is readonly NewPart[] {
+  return Array.isArray(given);
 }
 
 function shared({ signal }: Abortable): AbortSignal | undefined {

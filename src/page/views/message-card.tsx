@@ -2,7 +2,11 @@
 
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
-import { BUNDLE_PROPERTY, type BundleReference, bundleOf } from '../../protocol/bundles/bundle-reference.ts';
+import {
+  BUNDLE_PROPERTY,
+  type BundleReference,
+  bundleOf,
+} from '../../protocol/bundles/bundle-reference.ts';
 import type { FoundView } from '../api.ts';
 import type { BodyView } from '../api-messages.ts';
 import { plainText, sizeText } from '../format.ts';
@@ -69,7 +73,11 @@ function Json({ pieces }: { readonly pieces: readonly JsonPiece[] }): VNode {
   );
 }
 
-function Bundle({ bundle: { count, messageId, number } }: { readonly bundle: BundleReference }): VNode {
+function Bundle({
+  bundle: { count, messageId, number },
+}: {
+  readonly bundle: BundleReference;
+}): VNode {
   const { messages } = useWords();
   return (
     <>
@@ -116,7 +124,9 @@ export function MessageCard({
           ...(messageGroup === undefined
             ? []
             : [[messages.messageGroup, foreign(messageGroup)] as const]),
-          ...(bundle === null ? [] : [[messages.bundle, <Bundle key="bundle" bundle={bundle} />] as const]),
+          ...(bundle === null
+            ? []
+            : [[messages.bundle, <Bundle key="bundle" bundle={bundle} />] as const]),
         ]}
       />
       {properties.length > 0 && (

@@ -2,10 +2,11 @@
 import { hash } from 'node:crypto';
 import { MESSAGE_PROPERTY } from '../message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../message/message-record.ts';
+import { isTraceProperty } from '../message/trace-properties.ts';
 import type { MessageContents } from '../requests/contents.ts';
 import { namespaceOfBundleTopic } from '../reserved-topics.ts';
-import { BUNDLE_PROPERTY, type BundleReference, bundleOf, partIdOf } from './bundle-reference.ts';
 import { type Part, parseBundle } from './bundle-body.ts';
+import { BUNDLE_PROPERTY, type BundleReference, bundleOf, partIdOf } from './bundle-reference.ts';
 
 const COPY_MARKS = [
   MESSAGE_PROPERTY.deadLetterOriginTopic,
@@ -32,6 +33,10 @@ export function partsOf({ body, topic }: Pick<MessageContents, 'body' | 'topic'>
 /** @throws BrokerError */
 export function partMessagesOf(bundle: MessageContents): readonly MessageContents[] {
   const { bornHost, bornTimestampMs, isTraced, messageId, traceContext } = bundle;
+  // A tracing agent sees only the bundle.
+  const traced = Object.fromEntries(
+    Object.entries(bundle.userProperties).filter(([name]) => isTraceProperty(name)),
+  );
   return partsOf(bundle).map((part, at, { length }) => ({
     topic: part.topic,
     messageId: partIdOf(messageId, at + 1),
@@ -39,7 +44,7 @@ export function partMessagesOf(bundle: MessageContents): readonly MessageContent
     bodyEncoding: 'identity',
     tag: part.tag,
     keys: part.keys,
-    userProperties: Object.assign(part.userProperties, {
+    userProperties: Object.assign({}, traced, part.userProperties, {
       [BUNDLE_PROPERTY]: `${bundle.topic} ${messageId} ${at + 1}/${length}`,
     }),
     bornTimestampMs,

@@ -124,7 +124,9 @@ export function smallScriptOf(seed: number): SmallScript {
     steps[isSpared ? 'act' : 'insert'](others);
   // The others reset as RocketMQ's tools do.
   const plans = seed % 3 === 0 ? [] : [CONFIRMED_PLANS];
-  return withBundles(asLedger({ seed, shape, features: [...features, ...plans], steps: steps.steps() }));
+  return withBundles(
+    asLedger({ seed, shape, features: [...features, ...plans], steps: steps.steps() }),
+  );
 }
 
 /** In some worlds, half of the messages are bundles. */

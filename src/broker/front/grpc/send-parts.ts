@@ -20,7 +20,7 @@ type Sent = AnswerTo<SendRequest> & { readonly outcomes?: readonly Outcome[] };
 
 /** @throws StatusError */
 export function submitParts(
-  gateway: BrokerGateway,
+  gateway: Pick<BrokerGateway, 'call' | 'submit'>,
   asked: SendRequest,
   waiter: Waiter,
   { parts = [] }: SendMessageRequest,

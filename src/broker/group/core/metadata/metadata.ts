@@ -247,7 +247,8 @@ export class Metadata {
     const known = this.#state.topic(topic);
     if (known === null) this.#capacity.requireRoom('topics-max', topic, reserveCount);
     // With a route, clients would send bundles to nodes of 0.6.0 too, which store them as one message.
-    if (known === null && isBundleTopic(topic) && this.#state.featureLevel < LEVEL_OF.bundles) throw new FeatureNotYet();
+    if (known === null && isBundleTopic(topic) && this.#state.featureLevel < LEVEL_OF.bundles)
+      throw new FeatureNotYet();
     const permission = wantedPermission ?? known?.permission ?? PERMISSION.read | PERMISSION.write;
     if (known !== null && known.queueCount >= queueCount && known.permission === permission) {
       return null;

@@ -11,7 +11,12 @@ import { replays } from '../../../../store/state/features/dead-letters/replay-ta
 import { DEDUP_WINDOW_MS } from '../../../../store/state/limits.ts';
 import { HOLD_KIND, type HoldKind } from '../../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
-import { isReservedKind, liteHomeOf, topicOfLiteHome } from '../../../common/names.ts';
+import {
+  isBundleTopic,
+  isReservedKind,
+  liteHomeOf,
+  topicOfLiteHome,
+} from '../../../common/names.ts';
 import { forEachInSlices } from '../../../common/slices.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { type Handlers, read } from '../../core/leader/handlers.ts';
@@ -265,6 +270,8 @@ function keptEpochOf({ own }: QueueLayout, min: number): number {
 
 /** Dead letters are in the first queue of their topic. */
 function unclaimedCountOf(state: DerivedState, topic: string, storedCount: number): number {
+  // Its records only stand for parts in other topics.
+  if (isBundleTopic(topic)) return 0;
   if (groupsReading(state, topic).length > groupsConsuming(state, topic).length) return 0;
   const queue = { topicNumber: state.topicNumber(topic), queueId: 0 };
   const from = { ...queue, queueOffset: state.queueRange(topic, 0).min };
