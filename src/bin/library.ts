@@ -13,8 +13,8 @@ export type {
 } from '../client/messaging/messages.ts';
 export type { ClientEvents, MessagingClient } from '../client/messaging/messaging-client.ts';
 export { type ErrorReason, MessagingError } from '../client/messaging/messaging-error.ts';
-export type { DelayedMessage, DelayedQuery } from '../client/messaging/timers.ts';
 export type { Input, PipelineHandler, PipelineOptions } from '../client/messaging/pipeline.ts';
+export type { DelayedMessage, DelayedQuery } from '../client/messaging/timers.ts';
 export type { Decision } from '../client/messaging/transaction-answers.ts';
 export type { StandardSchema, Topic, TypedTopic } from '../client/messaging/typed-topics.ts';
 export { type ConnectOptions, connect } from '../node/library/connect.ts';

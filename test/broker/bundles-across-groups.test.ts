@@ -138,7 +138,7 @@ test('site reconcile stores a lost bundle whole, unless its key was used again o
   const kept = backUp(a);
   await commit(early.recallHandle);
   await commit((await half('t')).recallHandle);
-  await sendAll(lines('k'), keyed('k'));
+  await sendAll(lines('k'), keyed('k', { bornTimestampMs: groups.clock.wallMs() }));
   b.isSilent = true;
   await rejects(sendAll([PAYMENT[0]!, ...lines('w')], keyed('w')), { code: 'timeout' });
   const disk = diskOf(a);

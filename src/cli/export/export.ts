@@ -5,6 +5,7 @@ import { splitList } from '../../base/split-list.ts';
 import { SourceError } from '../../client/rocketmq/classic-connection.ts';
 import { delay } from '../../io/pause.ts';
 import { isExportable } from '../../protocol/requests/exports.ts';
+import { isBundleTopic } from '../../protocol/reserved-topics.ts';
 import {
   explainSourceError,
   openSource,
@@ -121,7 +122,7 @@ async function exportTo(invocation: Invocation, addresses: string, flags: Flags)
       note: say,
       without: flags.withoutTopic,
     };
-    await warnOfOnceKeys(invocation, options);
+    await warnOfLostGuarantees(invocation, options);
     if (flags.dryRun) {
       progress.stop();
       return await showPlan(invocation, options);
@@ -142,11 +143,16 @@ async function exportTo(invocation: Invocation, addresses: string, flags: Flags)
   }
 }
 
-async function warnOfOnceKeys({ client }: Invocation, options: ExportOptions): Promise<void> {
+async function warnOfLostGuarantees({ client }: Invocation, options: ExportOptions): Promise<void> {
   const topics = await client().topicList({ signal: options.signal, withoutQueues: true });
   for (const { topic } of topics.filter((each) => each.onceMs && isChosen(options, each.topic))) {
     options.note(
       `topic ${topic} cannot go back with its guarantee: its messages are exported, but RocketMQ ignores ONCE_KEY and stores every repeat. Make its consumers idempotent first, or add --without-topic ${topic}`,
+    );
+  }
+  if (topics.some(({ topic }) => isBundleTopic(topic))) {
+    options.note(
+      'bundles cannot go back: their parts are exported, but RocketMQ stores a new bundle as one message. Make producers send the parts one by one first',
     );
   }
 }
