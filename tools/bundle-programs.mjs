@@ -2,7 +2,7 @@
 import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { build, transform } from 'esbuild';
-import { BROKER_NODE_FLAGS } from '../dist/src/node/process/broker-flags.js';
+import { COMMON_FLAG, NODE_24_FLAG } from '../dist/src/node/process/broker-flags.js';
 import { writeBillOfMaterials } from './bill-of-materials.mjs';
 import { PAGE_INPUTS } from './build-page.mjs';
 
@@ -169,7 +169,8 @@ function toAscii(text) {
 }
 
 /** The shell replaces itself with Node, which reads the second line as a string and a comment. BusyBox has no `env -S`. */
-const BROKER_HEAD = `#!/bin/sh\n':' //; exec node ${BROKER_NODE_FLAGS.join(' ')} "$0" "$@"`;
+const BROKER_HEAD = `#!/bin/sh
+':' //; case $(node -v) in v24.*) own=${NODE_24_FLAG};; *) own=;; esac; exec node $own ${COMMON_FLAG} "$0" "$@"`;
 
 /** Uses `require`, because an `import` of a built-in module also loads all of its lazy parts. */
 function writeLauncher(program) {

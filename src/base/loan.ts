@@ -66,8 +66,8 @@ export class Loan {
     const memory = this.#open;
     const sizeBytes = memory.bytes.length;
     this.#memory = null;
-    if (sizeBytes > SIZE_BYTES_MAX) return;
     memory.bytes.fill(ENDED_BYTE, 0, this.length);
+    if (sizeBytes > SIZE_BYTES_MAX) return;
     const spare = sparesOf(sizeBytes);
     if (spare.length < Math.min(SPARE_COUNT_MAX, SPARE_BYTES_MAX / sizeBytes)) spare.push(memory);
   }

@@ -3,7 +3,7 @@
  * `createHmac` makes costs more than hashing a message.
  */
 import { hash, type KeyObject } from 'node:crypto';
-import { KIB } from '../../base/sizes.ts';
+import { Loan } from '../../base/loan.ts';
 
 const BLOCK_SIZE_BYTES = 64;
 const MAC_SIZE_BYTES = 20;
@@ -18,8 +18,6 @@ interface PaddedKey {
 }
 
 const paddedKeys = new WeakMap<KeyObject, PaddedKey>();
-/** Not from Node's shared pool, because it holds a key. */
-const scratch = Buffer.alloc(64 * KIB);
 
 /** Whether `claimed` is the MAC of the text followed by the body. Compares in constant time. */
 export function isHmacOf(
@@ -29,15 +27,14 @@ export function isHmacOf(
   body: Uint8Array,
 ): boolean {
   const { inner, outer } = paddedKeys.get(secret) ?? pad(secret);
-  const roomBytes = BLOCK_SIZE_BYTES + UTF8_BYTES_PER_UNIT * text.length + body.length;
-  const input = roomBytes <= scratch.length ? scratch : Buffer.allocUnsafeSlow(roomBytes);
-  input.set(inner);
-  const bodyAt = BLOCK_SIZE_BYTES + input.write(text, BLOCK_SIZE_BYTES);
-  input.set(body, bodyAt);
-  const signed = new Uint8Array(input.buffer, 0, bodyAt + body.length);
-  outer.write(hash('sha1', signed, 'binary'), BLOCK_SIZE_BYTES, 'binary');
-  // Freed memory can reappear in uninitialised buffers.
-  if (input !== scratch) input.fill(0, 0, BLOCK_SIZE_BYTES);
+  const input = new Loan(BLOCK_SIZE_BYTES + UTF8_BYTES_PER_UNIT * text.length + body.length);
+  const { bytes } = input;
+  bytes.set(inner);
+  input.extend(BLOCK_SIZE_BYTES + bytes.write(text, BLOCK_SIZE_BYTES));
+  bytes.set(body, input.extend(body.length));
+  outer.write(hash('sha1', input.used, 'binary'), BLOCK_SIZE_BYTES, 'binary');
+  // This also overwrites the key.
+  input.end();
   const mac = hash('sha1', outer, 'binary');
   let difference = claimed.length ^ MAC_SIZE_BYTES;
   for (let at = 0; at < MAC_SIZE_BYTES; at++) difference |= mac.charCodeAt(at) ^ (claimed[at] ?? 0);
