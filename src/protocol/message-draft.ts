@@ -9,6 +9,7 @@ import { readU64, tryReadU64, viewOf, writeU64 } from '../base/bytes.ts';
 import { PORT_MAX } from '../base/port.ts';
 import { PhysicalOffset, QueueOffset } from '../base/units.ts';
 import { formatHostAddress, type HostAddress, IPV4_SIZE_BYTES } from './message/host-address.ts';
+import { makeKeyed } from './message/keyed-record.ts';
 import type { ByteRange } from './message/message-index-fields.ts';
 import { parseProperties } from './message/message-properties.ts';
 import {
@@ -16,6 +17,7 @@ import {
   BORN_HOST_AT,
   BORN_TIMESTAMP_AT,
   bodyCrcOf,
+  emptyLayout,
   encodeMessageRecord,
   FLAG_AT,
   MAGIC_AT,
@@ -114,13 +116,17 @@ export function writeDraft(
   return addedAt + added.length;
 }
 
-/** A draft among others. */
-export interface DraftRecord {
+/** Valid drafts that lie side by side. They are copied in one piece. */
+export interface DraftRun {
   readonly view: DataView;
-  readonly layout: MessageLayout;
+  readonly from: number;
+  to: number;
+  count: number;
+  /** They were admitted by their once keys. */
+  readonly isKeyed: boolean;
 }
 
-export function bodyOf({ view, layout }: DraftRecord): Uint8Array {
+export function bodyOf(view: DataView, layout: MessageLayout): Uint8Array {
   return new Uint8Array(view.buffer, view.byteOffset + layout.bodyAt, layout.bodySizeBytes);
 }
 
@@ -166,38 +172,59 @@ export interface DraftPlace extends Pick<StoredMessage, 'queueId' | 'storeTimest
   readonly storeHost: HostAddress;
 }
 
-export function placedSizeOf(draft: MessageLayout, storeHost: HostAddress): number {
-  return draft.sizeBytes + storeHost.ip.length - IPV4_SIZE_BYTES;
+/** The records of the run take at most this much. */
+export function placedSizeOf({ from, to, count }: DraftRun, storeHost: HostAddress): number {
+  return to - from + count * (storeHost.ip.length - IPV4_SIZE_BYTES);
 }
 
-/** Writes the record of a draft whose store host is an IPv4 address. */
-export function writePlacedDraft(
-  target: { readonly bytes: Uint8Array; readonly view: DataView },
-  recordAt: number,
-  drafts: DataView,
-  draft: MessageLayout,
+const placedLayout = emptyLayout();
+
+/**
+ * Writes the records of drafts whose store host is an IPv4 address. The first gets the queue offset of `place`.
+ * @param recordsAt receives where each record begins
+ * @returns where the last one ends
+ */
+export function writePlacedRun(
+  { bytes, view }: { readonly bytes: Uint8Array; readonly view: DataView },
+  from: number,
+  run: DraftRun,
   place: DraftPlace,
-): void {
-  const { bytes, view } = target;
-  const { buffer, byteOffset } = drafts;
-  const sizeBytes = placedSizeOf(draft, place.storeHost);
-  const storeTimestampAt = recordAt + draft.storeTimestampAt - draft.at;
-  // Aligning the draft with the record's end puts its body and texts in place. A longer store host moves the fields before it.
-  const copyAt = recordAt + sizeBytes - draft.sizeBytes;
-  bytes.set(new Uint8Array(buffer, byteOffset + draft.at, draft.sizeBytes), copyAt);
-  if (copyAt > recordAt) copyShort(drafts, draft.at, view, recordAt, storeTimestampAt - recordAt);
-  view.setUint32(recordAt + TOTAL_SIZE_AT, sizeBytes);
-  if (view.getUint32(recordAt + BODY_CRC_AT) === 0)
-    view.setUint32(recordAt + BODY_CRC_AT, bodyCrcOf(bodyOf({ view: drafts, layout: draft })));
-  view.setUint32(recordAt + QUEUE_ID_AT, place.queueId);
-  writeU64(view, recordAt + QUEUE_OFFSET_AT, place.queueOffset);
-  if (place.storeHost.ip.length !== IPV4_SIZE_BYTES) {
-    const sysFlag = view.getInt32(recordAt + SYS_FLAG_AT);
-    view.setInt32(recordAt + SYS_FLAG_AT, sysFlag | SYS_FLAG.storeHostIpv6);
+  recordsAt: number[],
+): number {
+  const { buffer, byteOffset } = run.view;
+  const { storeHost } = place;
+  const growthBytes = storeHost.ip.length - IPV4_SIZE_BYTES;
+  // With a longer store host, the copy leaves room in front, and each record then moves into it.
+  let draftAt = from + run.count * growthBytes;
+  bytes.set(new Uint8Array(buffer, byteOffset + run.from, run.to - run.from), draftAt);
+  let at = from;
+  for (let number = 0; number < run.count; number++) {
+    const draft = messageLayoutAt(view, draftAt, placedLayout);
+    if (view.getUint32(draftAt + BODY_CRC_AT) === 0)
+      view.setUint32(draftAt + BODY_CRC_AT, bodyCrcOf(bodyOf(view, draft)));
+    const shift = at - draftAt;
+    const { reconsumeTimesAt, sizeBytes } = draft;
+    if (shift !== 0) {
+      bytes.copyWithin(at, draftAt, draft.storeTimestampAt);
+      bytes.copyWithin(
+        reconsumeTimesAt + shift + growthBytes,
+        reconsumeTimesAt,
+        draftAt + sizeBytes,
+      );
+    }
+    view.setUint32(at + TOTAL_SIZE_AT, sizeBytes + growthBytes);
+    view.setUint32(at + QUEUE_ID_AT, place.queueId);
+    writeU64(view, at + QUEUE_OFFSET_AT, place.queueOffset + number);
+    if (growthBytes > 0)
+      view.setInt32(at + SYS_FLAG_AT, view.getInt32(at + SYS_FLAG_AT) | SYS_FLAG.storeHostIpv6);
+    writeU64(view, draft.storeTimestampAt + shift, place.storeTimestampMs);
+    const unusedAt = writeHost(view, draft.storeHostAt + shift, storeHost);
+    for (let word = 0; word < UNUSED_WORDS; word++) view.setUint32(unusedAt + 4 * word, 0);
+    recordsAt.push(at);
+    at += run.isKeyed ? makeKeyed(bytes, view, at) : sizeBytes + growthBytes;
+    draftAt += sizeBytes;
   }
-  writeU64(view, storeTimestampAt, place.storeTimestampMs);
-  let at = writeHost(view, recordAt + draft.storeHostAt - draft.at, place.storeHost);
-  for (let word = 0; word < UNUSED_WORDS; word++, at += 4) view.setUint32(at, 0);
+  return at;
 }
 
 /** The answer to drafts has one receipt for each draft: queue id u32, queue offset u64, physical offset u64. */

@@ -275,6 +275,27 @@ test('a plain gRPC send takes the short form', async () => {
   }
 });
 
+test('a plain gRPC batch takes the short form, and any other the long one', async () => {
+  const { batcher, served, send } = await openNode();
+  await send({ messageId: 'creates the topic' });
+  const sent = async (messages: readonly OutgoingMessage[]) => {
+    const { receipts } = await ask(batcher, { kind: 'send', messages, isGrpc: true }, CONTEXT);
+    const request = served.at(-1);
+    ok(request?.kind === 'sendDrafts');
+    deepEqual(
+      receipts.map(({ messageId }) => messageId),
+      messages.map(({ messageId }) => messageId),
+    );
+    return [request.sends.length, ...receipts.map(({ duplicate }) => duplicate)];
+  };
+  const known = outgoing({});
+  deepEqual(await sent([outgoing({}), known]), [0, false, false]);
+  deepEqual(await sent([outgoing({}), known, outgoing({})]), [0, false, true, false]);
+  deepEqual(await sent([outgoing({}), outgoing({ traceContext: 't' })]), [1, false, false]);
+  const large = Array.from({ length: 5 }, () => outgoing({ body: Buffer.alloc(60_000) }));
+  deepEqual(await sent(large), [1, ...large.map(() => false)]);
+});
+
 test('drafts take the route of their send, and are stored as it is by another broker group', async () => {
   const [drafted, decoded] = [await openNode(), await openNode()];
   const via = (gateway: BrokerGateway) =>

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import * as api from '@opentelemetry/api';
 import fc from 'fast-check';
 import { ByteBuilder } from '../../src/base/byte-builder.ts';
-import { viewOf } from '../../src/base/bytes.ts';
+import { concatBytes, viewOf } from '../../src/base/bytes.ts';
 import { BrokerError, type BrokerGateway } from '../../src/broker/common/broker-api.ts';
 import { placeOfId } from '../../src/broker/front/classic/place-id.ts';
 import { MessageSpans } from '../../src/broker/front/opentelemetry/message-spans.ts';
@@ -18,7 +18,7 @@ import {
   decodeMessageRecords,
   encodeMessageRecord,
   hostOf,
-  messageLayoutAt,
+  messageIdOf,
 } from '../../src/protocol/message/message-record.ts';
 import {
   DECLINED,
@@ -456,17 +456,23 @@ function draftOf(id: string, bornHost = '10.0.0.1:5000'): Buffer {
   return draft;
 }
 
-test('a placed draft is the record that the general encoder writes, with hosts of either kind', () => {
+test('a placed run is the records that the general encoder writes, with hosts of either kind', () => {
   const hosts = ['10.0.0.1:5000', '[2001:db8::1]:5000'];
+  const ids = ['a', 'longer', 'c'];
   for (const [bornHost, storeHost] of hosts.flatMap((a) => hosts.map((b) => [a, b] as const))) {
-    const draft = viewOf(draftOf('id', bornHost));
+    const view = viewOf(Buffer.concat(['before', ...ids].map((id) => draftOf(id, bornHost))));
+    const run = { view, from: view.getUint32(0), to: view.byteLength, count: 3, isKeyed: false };
     const batch = new RecordBatch(0);
     const place = { queueId: 3, queueOffset: 2 ** 40, storeTimestampMs: 18 };
-    batch.addDraft(draft, messageLayoutAt(draft, 0), { ...place, storeHost: hostOf(storeHost) });
-    const { records } = batch.proposal();
-    const message = decodeMessageRecord(records);
-    deepEqual({ ...message, ...place, bornHost, storeHost, bornTimestampMs: 17 }, message);
-    deepEqual(records, encodeMessageRecord(message));
+    batch.addRun(run, { ...place, storeHost: hostOf(storeHost) });
+    const { records, messageRecordAt } = batch.proposal();
+    const messages = messageRecordAt.map((at) => decodeMessageRecord(records, at));
+    deepEqual(messages.map(messageIdOf), ids);
+    for (const [at, message] of messages.entries()) {
+      const own = { ...place, queueOffset: place.queueOffset + at, bornTimestampMs: 17 };
+      deepEqual({ ...message, ...own, bornHost, storeHost }, message);
+    }
+    deepEqual(records, concatBytes(messages.map(encodeMessageRecord)));
   }
 });
 

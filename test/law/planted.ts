@@ -1,9 +1,8 @@
 /** Ways to lose acknowledged messages, planted around today's broker. Release 0.2.0 had the first six. */
 import { assert } from '../../src/base/assert.ts';
-import { viewOf } from '../../src/base/bytes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { BrokerResponse, SendRequest } from '../../src/broker/common/broker-api.ts';
-import { decodeSend, layoutsOf } from '../../src/broker/common/drafts.ts';
+import { decodeSend } from '../../src/broker/common/drafts.ts';
 import { deadLetterTopicOf } from '../../src/broker/common/names.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import { findMessageAt } from '../../src/broker/group/core/messages/message-reader.ts';
@@ -20,7 +19,7 @@ function decoding(serve: Broker['serve']): Broker['serve'] {
   return async (request, context) => {
     if (request.kind !== 'sendDrafts' || request.sends.length !== 1) return serve(request, context);
     const { drafts, sends, quotaUsers } = request;
-    const send = decodeSend(drafts, layoutsOf(viewOf(drafts)), sends[0]!);
+    const send = decodeSend(drafts, sends[0]!);
     const sent = await serve({ kind: 'send', ...send, quotaUser: quotaUsers[0]?.user }, context);
     if (sent.kind !== 'sent') return sent;
     const outcomes = [{ number: 0, receipts: sent.receipts, message: '' }];

@@ -185,8 +185,8 @@ export class ClusterGateway implements Gateway {
     };
     const { topics, drafts, sends, quotaUsers } = encoded;
     const [topic, drafted] = [topics[0]!, sends[0]!]; // it has one of each
-    const isLoneGrpc = request.kind === 'send' && request.isGrpc === true && drafted.count === 1;
-    const plainId = isLoneGrpc && drafted.queueId === undefined ? plainIdIn(drafts) : null;
+    const isGrpc = request.kind === 'send' && request.isGrpc === true;
+    const plainId = isGrpc && drafted.queueId === undefined ? plainIdIn(drafts) : null;
     const quotaUser = quotaUsers[0]?.user;
     this.#sends.add({ topic, drafts, drafted, quotaUser, plainId, context, onResult });
   }
@@ -391,8 +391,8 @@ function withId(
   { messages }: SendRequest,
 ): readonly SendReceipt[] {
   if (receipts[0]?.messageId !== '') return receipts;
-  const { queueId, queueOffset, physicalOffset, duplicate } = receipts[0];
-  return [
-    { messageId: messages[0]?.messageId ?? '', queueId, queueOffset, physicalOffset, duplicate },
-  ];
+  return receipts.map(({ queueId, queueOffset, physicalOffset, duplicate }, at) => {
+    const messageId = messages[at]?.messageId ?? '';
+    return { messageId, queueId, queueOffset, physicalOffset, duplicate };
+  });
 }

@@ -1,6 +1,7 @@
 /** Converts between sends and drafts (protocol/message-draft.ts). */
 import { unclearedBytes, viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
+import { Loan } from '../../base/loan.ts';
 import { QueueOffset } from '../../base/units.ts';
 import {
   joinKeys,
@@ -15,12 +16,12 @@ import {
   messageLayoutAt,
   recordFormOf,
   type StoredMessage,
+  TOTAL_SIZE_AT,
   writeMessageRecord,
 } from '../../protocol/message/message-record.ts';
 import { contentsOf, REGION_PROPERTY, storedMessageOf } from '../../protocol/message-contents.ts';
 import {
   ANY_QUEUE,
-  type DraftRecord,
   hasValidHead,
   NO_HOST,
   storedMessageOfDraft,
@@ -64,7 +65,6 @@ export function draftsOf(send: Send): SendDraftsRequest | null {
   }
   const { topic, isTraced: isClassic = false } = messages[0]!; // checked
   const sender = clientId === undefined ? null : senderOf(clientId);
-  const records = messages.map((message) => draftOf(message, sender));
   const firstChecks = messages.some(({ isTransactional }) => isTransactional)
     ? messages.map(({ firstCheckAfterMs }) => ({ afterMs: firstCheckAfterMs }))
     : [];
@@ -72,20 +72,41 @@ export function draftsOf(send: Send): SendDraftsRequest | null {
   return {
     kind: 'sendDrafts',
     topics: [topic],
-    drafts: joinedDrafts(records),
+    drafts: count === 1 ? draftOf(messages[0]!, sender) : runOf(messages, sender),
     quotaUsers: user === undefined ? [] : [{ from: 0, user }],
     sends: [{ count, clientId, queueId, isClassic, isOrdered: isOrdered(send), firstChecks }],
   };
 }
 
-/** @param draft one record. @returns null if it is not plain */
-export function plainIdIn(draft: Uint8Array): PlainProperties | null {
-  const view = viewOf(draft);
-  const layout = messageLayoutAt(view, 0, checkedLayout);
-  if (layout.bodySizeBytes > JOINT_CALLS.sendSizeBytesMax || !hasValidHead(view, layout))
-    return null;
-  const properties = propertiesIn(view, layout.propertiesAt, draft.length);
-  return properties?.special === null ? properties : null;
+/** The size of a run is known only when all its drafts are written. */
+function runOf(messages: readonly OutgoingMessage[], sender: string | null): Uint8Array {
+  const run = new Loan(messages.reduce((sum, { body }) => sum + body.length, 0));
+  for (const message of messages) {
+    const stored = storedMessageOf(message, sender, NO_PLACE, NO_HOST);
+    const form = recordFormOf(stored);
+    const at = run.extend(form.sizeBytes);
+    writeMessageRecord(run.bytes, run.view, at, stored, form);
+  }
+  const { buffer, bytes, at } = roomForDraft(run.length);
+  bytes.set(run.used, at);
+  run.end();
+  return new Uint8Array(buffer, at, run.length);
+}
+
+/** @param drafts the records of one send. @returns the properties of the first; null unless all are plain and fit in the short form */
+export function plainIdIn(drafts: Uint8Array): PlainProperties | null {
+  if (drafts.length > JOINT_CALLS.sizeBytesMax) return null;
+  const view = viewOf(drafts);
+  let first: PlainProperties | null = null;
+  for (let at = 0; at < drafts.length; at += checkedLayout.sizeBytes) {
+    const layout = messageLayoutAt(view, at, checkedLayout);
+    if (layout.bodySizeBytes > JOINT_CALLS.sendSizeBytesMax || !hasValidHead(view, layout))
+      return null;
+    const properties = propertiesIn(view, layout.propertiesAt, at + layout.sizeBytes);
+    if (properties?.special !== null) return null;
+    first ??= { ...properties };
+  }
+  return first;
 }
 
 /** Successive small drafts lie side by side in a block, so a call that carries several of them needs no copy. */
@@ -144,15 +165,34 @@ export function layoutsOf(drafts: DataView): readonly MessageLayout[] {
   return layouts;
 }
 
+/** @throws BrokerError when the bytes are not records */
+export function draftCountOf(drafts: DataView): number {
+  let count = 0;
+  for (let at = 0; at < drafts.byteLength; count++)
+    at += unlessCorrupt(checkedLayoutAt, drafts, at).sizeBytes;
+  return count;
+}
+
+function checkedLayoutAt(drafts: DataView, at: number): MessageLayout {
+  return messageLayoutAt(drafts, at, checkedLayout);
+}
+
+/** Where so many records end. */
+export function draftsEnd(drafts: DataView, from: number, count: number): number {
+  let at = from;
+  for (let left = count; left > 0; left--) at += drafts.getUint32(at + TOTAL_SIZE_AT);
+  return at;
+}
+
 /**
  * Whether the drafts from another process may share a call. They must be the records of one send, and begin with the one
  * topic that access control has authorized.
  * @throws BrokerError when the bytes are not records
  */
 export function isOneSend({ topics, drafts, sends }: SendDraftsRequest): boolean {
-  const layouts = layoutsOf(viewOf(drafts));
-  const [first] = layouts;
-  if (first === undefined || layouts.length !== sends[0]?.count) return false;
+  const view = viewOf(drafts);
+  if (drafts.length === 0 || draftCountOf(view) !== sends[0]?.count) return false;
+  const first = checkedLayoutAt(view, 0);
   const name = drafts.subarray(first.topicAt, first.topicAt + first.topicSizeBytes);
   return String.fromCharCode(...name) === topics[0];
 }
@@ -168,11 +208,8 @@ export function queueKeysOf(drafts: Uint8Array, { queueId, isOrdered }: DraftedS
 }
 
 /** The message that a `send` request would carry for a draft that the leader can copy. */
-export function decodeDraft(
-  { view, layout }: DraftRecord,
-  firstCheckAfterMs?: number,
-): SentMessage {
-  const stored = storedMessageOfDraft(view, layout);
+export function decodeDraft(view: DataView, at: number, firstCheckAfterMs?: number): SentMessage {
+  const stored = storedMessageOfDraft(view, checkedLayoutAt(view, at));
   const sender = stored.properties.get(MESSAGE_PROPERTY.sender) ?? null;
   return { message: messageOf(stored, firstCheckAfterMs), sender };
 }
@@ -180,19 +217,17 @@ export function decodeDraft(
 /** Decodes a send for its trace. @throws BrokerError messageCorrupted */
 export function decodeEncodedSend({ drafts, drafted, plainId, quotaUser }: EncodedSend): Send {
   const view = viewOf(drafts);
-  const layouts = layoutsOf(view);
-  if (plainId?.isClassic !== true) return { ...decodeSend(drafts, layouts, drafted), quotaUser };
-  const messages = layouts.map((layout) => decodeDraft({ view, layout }).message);
+  if (plainId?.isClassic !== true) return { ...decodeSend(drafts, drafted), quotaUser };
+  const messages = layoutsOf(view).map(({ at }) => decodeDraft(view, at).message);
   return { messages, clientId: drafted.clientId, queueId: drafted.queueId, quotaUser };
 }
 
 /** The inverse of {@link draftsOf}. The result still needs `checkSend`. @throws BrokerError messageCorrupted */
 export function decodeSend(
   drafts: Uint8Array,
-  layouts: readonly MessageLayout[],
   { clientId, queueId, firstChecks }: DraftedSend,
 ): Send {
-  const messages = layouts.map(({ at }, number) =>
+  const messages = layoutsOf(viewOf(drafts)).map(({ at }, number) =>
     messageOf(unlessCorrupt(decodeMessageRecord, drafts, at), firstChecks[number]?.afterMs),
   );
   for (const message of messages) checkNumbers(message);

@@ -15,7 +15,7 @@ const ID = 'UNIQ_KEY\x01id\x02';
 /** The leader does not check the drafts of its own port again. @returns whether the properties are plain */
 function bothChecksAgree(own: string): boolean {
   const properties = new ByteBuilder().binary(own);
-  const id = plainPropertiesOfClient(properties);
+  const id = structuredClone(plainPropertiesOfClient(properties));
   properties.binary(SENDER + OWN_REGION);
   const whole = propertiesIn(properties.view, 0, properties.length);
   deepEqual(id, whole?.special === null ? { ...whole, senderFrom: 0, senderTo: 0 } : null);

@@ -88,6 +88,17 @@ export interface ScannedProperties extends PlainProperties {
   readonly special: ReadonlyMap<string, string> | null;
 }
 
+/** Both functions return this one object, which is valid until the next call of either. */
+const scanned: { -readonly [Name in keyof ScannedProperties]: ScannedProperties[Name] } = {
+  from: 0,
+  to: 0,
+  messageGroup: undefined,
+  isClassic: false,
+  senderFrom: 0,
+  senderTo: 0,
+  special: null,
+};
+
 /** null: the properties need decoding. */
 export function propertiesIn(view: DataView, from: number, to: number): ScannedProperties | null {
   if (to - from > PLAIN_PROPERTIES_SIZE_BYTES_MAX + ENTRY_MARK_LENGTH_MAX) return null;
@@ -113,7 +124,10 @@ function scan(
   to: number,
   barredKinds: number,
 ): ScannedProperties | null {
-  let [idFrom, idTo, senderFrom, senderTo] = [0, 0, 0, 0];
+  let idFrom = 0;
+  let idTo = 0;
+  let senderFrom = 0;
+  let senderTo = 0;
   let special: Map<string, string> | null = null;
   let group: ByteRange | null = null;
   let seen = 0;
@@ -145,8 +159,10 @@ function scan(
         special.set(name, bytesAt(view, nameEnd + 1, end).toString());
       }
     }
-    if (kind === HAS.id) [idFrom, idTo] = [nameEnd + 1, end];
-    if (kind === HAS.sender) [senderFrom, senderTo] = [nameEnd + 1, end];
+    if (kind === HAS.id) idFrom = nameEnd + 1;
+    if (kind === HAS.id) idTo = end;
+    if (kind === HAS.sender) senderFrom = nameEnd + 1;
+    if (kind === HAS.sender) senderTo = end;
     if (kind === HAS.group) group = { from: nameEnd + 1, to: end };
     at = end + 1;
   }
@@ -160,15 +176,14 @@ function scan(
     messageGroup = group === null ? '' : bytesAt(view, group.from, group.to).toString();
     if (!isMessageGroup(messageGroup)) return null;
   }
-  return {
-    from: idFrom,
-    to: idTo,
-    messageGroup,
-    isClassic,
-    senderFrom,
-    senderTo,
-    special,
-  };
+  scanned.from = idFrom;
+  scanned.to = idTo;
+  scanned.messageGroup = messageGroup;
+  scanned.isClassic = isClassic;
+  scanned.senderFrom = senderFrom;
+  scanned.senderTo = senderTo;
+  scanned.special = special;
+  return scanned;
 }
 
 /** @returns the place of the first ASCII control character, or `to` */

@@ -5,7 +5,12 @@
  */
 import { viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import { MESSAGE_MAGIC_V1, MESSAGE_MAGIC_V2, messageLayoutAt } from '../message/message-record.ts';
+import {
+  emptyLayout,
+  MESSAGE_MAGIC_V1,
+  MESSAGE_MAGIC_V2,
+  messageLayoutAt,
+} from '../message/message-record.ts';
 import { NewerRecord } from '../wire/newer-record.ts';
 import { FIRST_LEVEL } from '../wire/record-fields.ts';
 import {
@@ -29,6 +34,8 @@ const PREFIX_SIZE_BYTES = 8;
 /** `MQ`: first half of the magic of every record but a message. */
 const OWN_MAGIC = 0x4d51;
 
+const layout = emptyLayout();
+
 /** @throws CorruptionError when the bytes at `at` are no record */
 export function recordPlaceAt(view: DataView, at: number): RecordPlace {
   if (view.byteLength - at < PREFIX_SIZE_BYTES) {
@@ -39,7 +46,7 @@ export function recordPlaceAt(view: DataView, at: number): RecordPlace {
     return { kind: 'command', at, sizeBytes: commandSizeBytesAt(view, at) };
   }
   if (isMessageAt(view, at)) {
-    return { kind: 'message', at, sizeBytes: messageLayoutAt(view, at).sizeBytes };
+    return { kind: 'message', at, sizeBytes: messageLayoutAt(view, at, layout).sizeBytes };
   }
   // Every kind that comes later has the header of a command, with a magic of its own.
   if (view.getUint16(at) === OWN_MAGIC && hasCommandHeader(view, at)) {

@@ -16,14 +16,12 @@ const WAIT_PROPERTY = new KnownText('WAIT\x01');
 /** More than a draft adds to a message's body and properties: its head and the broker's properties, but not the topic. */
 const DRAFT_OVERHEAD_BYTES = 192;
 const COMMA = 0x2c;
+const NO_BODY: Uint8Array = new Uint8Array(0);
 
-interface Message {
-  readonly body: Uint8Array;
-  /** Where its properties and its id lie among those of all messages. */
-  readonly from: number;
-  readonly to: number;
-  readonly id: PlainProperties;
-}
+/** The columns of a message: where its body lies in the frame, and its properties and id among those of all messages. */
+const COLUMN = { bodyAt: 0, bodySizeBytes: 1, from: 2, to: 3, idFrom: 4, idTo: 5 } as const;
+const COLUMN_COUNT = 6;
+const MESSAGE_COUNT_MAX = Math.ceil(JOINT_CALLS.sizeBytesMax / DRAFT_OVERHEAD_BYTES);
 
 /** What the drafts of a send have in common. */
 export interface SharedParts
@@ -47,68 +45,84 @@ export class PlainMessages {
   #texts = new ByteBuilder();
   readonly #batchTexts = new ByteBuilder();
   readonly #scratch = new ByteBuilder();
-  #messages: Message[] = [];
-
-  get count(): number {
-    return this.#messages.length;
-  }
+  readonly #rows = new Int32Array(MESSAGE_COUNT_MAX * COLUMN_COUNT);
+  count = 0;
 
   get firstIdCrc(): number {
-    const { id } = this.#messages[0]!; // it was accepted
-    return crc32OfRange(this.#texts.bytes, id.from, id.to);
+    return crc32OfRange(
+      this.#texts.bytes,
+      this.#cell(0, COLUMN.idFrom),
+      this.#cell(0, COLUMN.idTo),
+    );
   }
 
   /** The ids, joined by commas. */
   get ids(): string {
     const joined = this.#scratch.clear();
-    for (const { id } of this.#messages)
-      joined.copy(this.#texts.view, id.from, id.to - id.from).u8(COMMA);
+    for (let number = 0; number < this.count; number++) {
+      const from = this.#cell(number, COLUMN.idFrom);
+      joined.copy(this.#texts.view, from, this.#cell(number, COLUMN.idTo) - from).u8(COMMA);
+    }
     joined.length--;
     return joined.toString();
   }
 
   /**
    * Changes the properties of the header.
-   * @param body that of the frame, which `view` holds
+   * @param view holds the frame, which ends at `to`
    * @returns whether all messages are plain
    */
-  read(header: PlainSendReader, view: DataView, body: Uint8Array): boolean {
+  read(header: PlainSendReader, view: DataView, to: number): boolean {
     const { bodyAt, isBatch, properties } = header;
-    this.#messages = [];
+    this.count = 0;
     this.#texts = isBatch ? this.#batchTexts.clear() : properties;
-    if (!isBatch) return this.#add(body, 0);
+    if (!isBatch) return this.#add(bodyAt, to - bodyAt, 0);
     const overheadBytes = DRAFT_OVERHEAD_BYTES + header.topicTo - header.topicFrom;
     // For a batch of one, sending.ts looks into the header for the marks of a delivery. A plain header has none.
     return (
-      this.#readBatch(view, bodyAt, bodyAt + body.length, overheadBytes) &&
+      this.#readBatch(view, bodyAt, to, overheadBytes) &&
       (this.count > 1 || (this.count === 1 && plainIdOf(properties, 0) !== null))
     );
   }
 
-  write(shared: SharedParts): WrittenDrafts {
-    const messages = this.#messages;
-    const first = messages[0]!; // it was accepted
-    // The leader of another broker group decodes a batch to mark its sender, and then verifies the checksum.
-    const needsCrc = messages.length > 1;
-    const parts = messages.map((message) => this.#partsOf(message, shared, needsCrc));
-    let sizeBytes = 0;
-    for (const each of parts) sizeBytes += draftSizeOf(each);
+  /** @param frame the view that `read` got */
+  write({ buffer: source, byteOffset }: DataView, shared: SharedParts): WrittenDrafts {
+    const { head, queueId, bornTimestampMs, topic, added } = shared;
+    const properties = { view: this.#texts.view, from: 0, to: 0 };
+    const parts = {
+      head,
+      queueId,
+      bornTimestampMs,
+      body: NO_BODY,
+      bodyCrc: 0,
+      topic,
+      properties,
+      added,
+    };
+    const sharedBytes = draftSizeOf(parts);
+    let sizeBytes = this.count * sharedBytes + this.#texts.length;
+    for (let number = 0; number < this.count; number++)
+      sizeBytes += this.#cell(number, COLUMN.bodySizeBytes);
     const { buffer, bytes, view, at } = roomForDraft(sizeBytes);
-    let end = at;
-    for (const each of parts) end = writeDraft(bytes, view, end, each);
-    // The properties end where their draft ends.
-    const shift = draftSizeOf(parts[0]!) - shared.added.length - first.to; // one for each message
-    const { from, to, messageGroup, isClassic } = first.id;
-    const id = { from: from + shift, to: to + shift, messageGroup, isClassic };
-    this.#messages = [];
+    for (let number = 0, end = at; number < this.count; number++) {
+      const bodyAt = byteOffset + this.#cell(number, COLUMN.bodyAt);
+      parts.body = new Uint8Array(source, bodyAt, this.#cell(number, COLUMN.bodySizeBytes));
+      // The leader of another broker group decodes a batch to mark its sender, and then verifies the checksum.
+      if (this.count > 1) parts.bodyCrc = bodyCrcOf(parts.body);
+      properties.from = this.#cell(number, COLUMN.from);
+      properties.to = this.#cell(number, COLUMN.to);
+      end = writeDraft(bytes, view, end, parts);
+    }
+    // The properties of the first message begin here. A classic client can set no message group.
+    const shift = sharedBytes - added.length + this.#cell(0, COLUMN.bodySizeBytes);
+    const from = shift + this.#cell(0, COLUMN.idFrom);
+    const to = shift + this.#cell(0, COLUMN.idTo);
+    const id = { from, to, messageGroup: undefined, isClassic: true };
     return { drafts: new Uint8Array(buffer, at, sizeBytes), block: view, at, id };
   }
 
-  #partsOf({ body, from, to }: Message, shared: SharedParts, needsCrc: boolean): DraftParts {
-    const { head, queueId, bornTimestampMs, topic, added } = shared;
-    const bodyCrc = needsCrc ? bodyCrcOf(body) : 0;
-    const properties = { view: this.#texts.view, from, to };
-    return { head, queueId, bornTimestampMs, body, bodyCrc, topic, properties, added };
+  #cell(number: number, column: number): number {
+    return this.#rows[number * COLUMN_COUNT + column]!; // below the count
   }
 
   /** A batch is plain only if it fits in the short form of a call. */
@@ -122,19 +136,26 @@ export class PlainMessages {
       const { bodyAt, bodySizeBytes, propertiesAt, end } = place;
       const textAt = texts.length;
       texts.copy(view, propertiesAt, end - propertiesAt);
-      const body = new Uint8Array(view.buffer, view.byteOffset + bodyAt, bodySizeBytes);
-      if (!this.#add(body, textAt)) return false;
+      if (!this.#add(bodyAt, bodySizeBytes, textAt)) return false;
       at = end;
     }
     return true;
   }
 
   /** @param from where the message's properties begin; they are the last ones */
-  #add(body: Uint8Array, from: number): boolean {
-    if (body.length === 0 || body.length > JOINT_CALLS.sendSizeBytesMax) return false;
+  #add(bodyAt: number, bodySizeBytes: number, from: number): boolean {
+    if (bodySizeBytes === 0 || bodySizeBytes > JOINT_CALLS.sendSizeBytesMax) return false;
     const id = plainIdOf(this.#texts, from);
-    if (id !== null) this.#messages.push({ body, from, to: this.#texts.length, id });
-    return id !== null;
+    if (id === null) return false;
+    const rows = this.#rows;
+    const row = this.count++ * COLUMN_COUNT;
+    rows[row + COLUMN.bodyAt] = bodyAt;
+    rows[row + COLUMN.bodySizeBytes] = bodySizeBytes;
+    rows[row + COLUMN.from] = from;
+    rows[row + COLUMN.to] = this.#texts.length;
+    rows[row + COLUMN.idFrom] = id.from;
+    rows[row + COLUMN.idTo] = id.to;
+    return true;
   }
 }
 

@@ -35,7 +35,7 @@ import type { Environment, Handler, Peer } from './environment.ts';
 import { signatureOfFields } from './frame-signature.ts';
 import { REMOTING_LIMITS } from './limits.ts';
 import { hostDigitsOf } from './place-id.ts';
-import { PlainMessages, type SharedParts } from './plain-messages.ts';
+import { PlainMessages, type SharedParts, type WrittenDrafts } from './plain-messages.ts';
 import { suffixOf } from './repeated-sends.ts';
 import { isRetryTopic } from './send-back.ts';
 import { answerToSend, clientIdOf, occasionOfBatch } from './sending.ts';
@@ -141,7 +141,7 @@ export class PlainSends {
     const signed = this.#environment.access.isOn ? reader.sortedFields(frame) : null;
     const body = new Uint8Array(view.buffer, view.byteOffset + bodyAt, frame.to - bodyAt);
     const messages = this.#messages;
-    if (!messages.read(reader, view, body)) return false;
+    if (!messages.read(reader, view, frame.to)) return false;
     const caller = signed === null ? ANYBODY : this.#authorize(producer.peer, topic, body, signed);
     if (caller === null) return false;
     producer.recipient.onSend();
@@ -157,7 +157,8 @@ export class PlainSends {
     const group = this.#groupText.read(view, reader.groupFrom, reader.groupTo);
     const added = producer.addedFor(group, occasion + suffixOf(sight, this.#environment));
     const queueId = reader.queueId < 0 ? ANY_QUEUE : reader.queueId;
-    send(this.#encode(frame, producer, { head, queueId, bornTimestampMs, topic, added }, caller));
+    const parts = { head, queueId, bornTimestampMs, topic, added };
+    send(this.#encode(frame, producer, parts, messages.write(view, parts), caller));
     return true;
   }
 
@@ -191,10 +192,10 @@ export class PlainSends {
     frame: FrameRange,
     producer: Producer,
     parts: SharedParts,
+    { drafts, block, at: draftAt, id }: WrittenDrafts,
     { user, authorizedUsers }: Caller,
   ): PlainSend {
     const { count } = this.#messages;
-    const { drafts, block, at: draftAt, id } = this.#messages.write(parts);
     const nowMs = this.#environment.clock.monotonicMs();
     const arrivedAtMs = nowMs - producer.peer.waitedMs;
     producer.sentAtMs = nowMs;

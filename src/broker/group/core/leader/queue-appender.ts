@@ -16,7 +16,7 @@ import { brokerError } from '../../../../protocol/failures/errors.ts';
 import type { HostAddress } from '../../../../protocol/message/host-address.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
 import type { QueuePlace } from '../../../../protocol/message-contents.ts';
-import type { DraftRecord } from '../../../../protocol/message-draft.ts';
+import type { DraftRun } from '../../../../protocol/message-draft.ts';
 import { queueElsewhere } from '../../../../protocol/stored-elsewhere.ts';
 import type { DerivedState, RecordResult } from '../../../../store/state/derived-state.ts';
 import { LeadershipLost } from '../../../common/leadership-lost.ts';
@@ -29,7 +29,7 @@ import { type EncodedRecord, RecordBatch } from './record-batch.ts';
 import { ReservedNames } from './reserved-names.ts';
 
 export interface Drafts {
-  readonly records: readonly DraftRecord[];
+  readonly runs: readonly DraftRun[];
   readonly storeHost: HostAddress;
 }
 
@@ -283,7 +283,8 @@ export class QueueAppender {
     if (config === null || this.#closing.has(topic)) throw brokerError('topicDeleted', { topic });
     if (queueId >= config.queueCount) throw brokerError('queueNotHere', { topic, queueId });
     const firstOffset = tail.nextOffset;
-    const count = job.messages.length + (job.drafts?.records.length ?? 0);
+    let count = job.messages.length;
+    for (const run of job.drafts?.runs ?? []) count += run.count;
     const nextOffset = advance(firstOffset, count);
     tail.nextOffset = nextOffset;
     tail.storeTimestampMs = Math.max(nowMs, tail.storeTimestampMs);
@@ -382,9 +383,9 @@ function writeJob(records: RecordBatch, { append, job, tail, firstOffset }: Plac
   }
   if (job.drafts !== undefined) {
     const place = { queueId, queueOffset, storeTimestampMs, storeHost: job.drafts.storeHost };
-    for (const { view, layout } of job.drafts.records) {
-      records.addDraft(view, layout, place);
-      place.queueOffset = advance(place.queueOffset, 1);
+    for (const run of job.drafts.runs) {
+      records.addRun(run, place);
+      place.queueOffset = advance(place.queueOffset, run.count);
     }
   }
   for (const command of job.commands) records.add(command);

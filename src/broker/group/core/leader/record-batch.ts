@@ -1,9 +1,7 @@
 /** The records of one proposal, encoded directly into the buffer that is proposed. */
 import { Loan } from '../../../../base/loan.ts';
-import { makeKeyed } from '../../../../protocol/message/keyed-record.ts';
 import {
   MESSAGE_OVERHEAD_BYTES,
-  type MessageLayout,
   placeHeldRecord,
   recordFormOf,
   type StoredMessage,
@@ -12,8 +10,9 @@ import {
 import { type QueuePlace, textsLengthOf } from '../../../../protocol/message-contents.ts';
 import {
   type DraftPlace,
+  type DraftRun,
   placedSizeOf,
-  writePlacedDraft,
+  writePlacedRun,
 } from '../../../../protocol/message-draft.ts';
 import type { RecordsProposal } from '../../../../replica/replica.ts';
 import type { OutgoingMessage } from '../../../common/broker-api.ts';
@@ -39,11 +38,6 @@ export interface EncodedRecord {
   readonly isRewind?: boolean;
 }
 
-export interface DraftLayout extends MessageLayout {
-  /** The draft was admitted by its once key. */
-  isKeyed?: true;
-}
-
 export class RecordBatch {
   readonly #messageRecordAt: number[] = [];
   readonly #records: Loan;
@@ -64,11 +58,11 @@ export class RecordBatch {
     writeMessageRecord(this.#records.bytes, this.#records.view, at, message, form);
   }
 
-  addDraft(drafts: DataView, draft: DraftLayout, place: DraftPlace): void {
+  addRun(run: DraftRun, place: DraftPlace): void {
     const records = this.#records;
-    const at = this.#extend('message', placedSizeOf(draft, place.storeHost));
-    writePlacedDraft(records, at, drafts, draft, place);
-    if (draft.isKeyed) records.length = at + makeKeyed(records.bytes, records.view, at);
+    const at = records.extend(placedSizeOf(run, place.storeHost));
+    records.length = writePlacedRun(records, at, run, place, this.#messageRecordAt);
+    this.#count += run.count;
   }
 
   /** Adds a copy of a held record, with its place in a queue. */

@@ -3,7 +3,7 @@ import { assert } from '../../../../base/assert.ts';
 import { viewOf } from '../../../../base/bytes.ts';
 import type { HostAddress } from '../../../../protocol/message/host-address.ts';
 import { isDelayed, type Timing } from '../../../../protocol/message-contents.ts';
-import { placedSizeOf, writePlacedDraft } from '../../../../protocol/message-draft.ts';
+import { placedSizeOf, writePlacedRun } from '../../../../protocol/message-draft.ts';
 import type { DerivedState, RecordResult } from '../../../../store/state/derived-state.ts';
 import { HOLD_KIND, type HoldKind } from '../../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
@@ -15,7 +15,7 @@ import {
   holdOfRecord,
 } from '../../core/messages/hold-records.ts';
 import type { TransactionSettings } from '../../core/messages/transaction-limits.ts';
-import type { Attempt, MessagePlace } from './pending-send.ts';
+import { type Attempt, type MessagePlace, runsOf } from './pending-send.ts';
 
 export type DelayedSends = ReadonlyMap<Attempt, HoldRecords>;
 
@@ -41,9 +41,9 @@ export function delayedOf(
   for (const attempt of attempts) {
     const wait = waitOf(attempt.timing, options);
     if (wait === null) continue;
-    const { view, layout } = attempt.recordIn(state);
-    const bytes = Buffer.allocUnsafe(placedSizeOf(layout, storeHost));
-    writePlacedDraft({ bytes, view: viewOf(bytes) }, 0, view, layout, place);
+    const run = runsOf([attempt], state)[0]!; // it has one
+    const bytes = Buffer.allocUnsafe(placedSizeOf(run, storeHost));
+    writePlacedRun({ bytes, view: viewOf(bytes) }, 0, run, place, []);
     delayed.set(attempt, holdOfRecord(topic, bytes, wait.kind, wait.dueMs));
   }
   if (attempts.some(({ timing }) => isDelayed(timing))) {

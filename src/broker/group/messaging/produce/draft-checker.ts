@@ -3,11 +3,14 @@
  * refuses nothing: any other send is decoded, so that each refusal has one source.
  */
 import { isBinaryAt } from '../../../../base/binary-string.ts';
+import type { PhysicalOffset } from '../../../../base/units.ts';
+import type { ByteRange } from '../../../../protocol/message/message-index-fields.ts';
 import { MESSAGE_PROPERTY } from '../../../../protocol/message/message-properties.ts';
 import {
   BODY_CRC_AT,
   bodyCrcOf,
-  type MessageLayout,
+  emptyLayout,
+  messageLayoutAt,
   SYS_FLAG,
   SYS_FLAG_AT,
 } from '../../../../protocol/message/message-record.ts';
@@ -29,14 +32,17 @@ import {
   type ScannedProperties,
 } from '../../../common/plain-properties.ts';
 import { isClientText } from '../../../common/send-validation.ts';
-import type { Draft } from './pending-send.ts';
+import { Attempt, type SentDrafts } from './pending-send.ts';
 
 const NOT_HELD: Timing = Object.freeze({});
 /** A safe integer without leading zeros. */
 const TIME = /^(0|[1-9]\d{0,14})$/;
 const idTerm = new IndexTerms();
 
-/** Checks the drafts of one request. */
+/** Of the draft that is being checked. */
+const layout = emptyLayout();
+
+/** Checks the drafts of one request, which must be records. */
 export class DraftChecker {
   readonly #view: DataView;
   readonly #bytes: Buffer;
@@ -46,88 +52,100 @@ export class DraftChecker {
     this.#bytes = Buffer.from(view.buffer, view.byteOffset, view.byteLength);
   }
 
-  topicOf({ topicAt, topicSizeBytes }: MessageLayout): string {
+  topicAt(at: number): string {
+    const { topicAt, topicSizeBytes } = messageLayoutAt(this.#view, at, layout);
     return topicNameAt(this.#bytes, topicAt, topicAt + topicSizeBytes);
   }
 
   /**
+   * @param from where the drafts of one send begin
    * @param drafted undefined in the short form, which carries only plain messages
    * @param known the properties of a plain send that this process has written
    * @returns null if the send needs decoding
    */
-  validDraftsOf(
-    layouts: readonly MessageLayout[],
+  attemptsOf(
+    from: number,
+    count: number,
     drafted: DraftedSend | undefined,
     known?: PlainProperties | null,
-  ): readonly Draft[] | null {
-    const first = layouts[0]!; // a send has a draft
-    if (known && layouts.length === 1) {
-      const { from, to, messageGroup, isClassic } = known;
-      const id = { from: first.at + from, to: first.at + to, messageGroup, isClassic };
-      return [this.#draftOf(first, id, isClassic, NOT_HELD, true)];
+  ): readonly Attempt[] | null {
+    const view = this.#view;
+    const topic = this.topicAt(from);
+    if (known && count === 1) {
+      const { messageGroup, isClassic } = known;
+      const id = { from: from + known.from, to: from + known.to };
+      return [
+        this.#attemptOf({ view, messageGroup, isClassic, isPlain: true }, id, NOT_HELD, null),
+      ];
     }
-    if (layouts.length > LIMITS.messagesPerSendMax) return null;
-    const topic = this.topicOf(first);
-    const drafts: Draft[] = [];
+    if (count > LIMITS.messagesPerSendMax) return null;
+    const taken = count > 1 ? new Set<PhysicalOffset>() : null;
+    const attempts: Attempt[] = [];
+    let drafts: SentDrafts | null = null;
     let sizeBytes = 0;
-    for (const layout of layouts) {
-      const draft = this.#validDraftOf(layout, drafted, drafts.length, layouts.length === 1);
-      if (draft === null || (layout !== first && this.topicOf(layout) !== topic)) return null;
-      drafts.push(draft);
-      if (draft.id.messageGroup !== drafts[0]?.id.messageGroup) return null;
+    for (let at = from; attempts.length < count; at += layout.sizeBytes) {
+      const id = this.topicAt(at) === topic ? this.#validProperties() : null;
+      if (id === null) return null;
+      const isSimple = id.special === null && !isCompressedAt(view, at);
+      const isSmall = drafted === undefined || layout.bodySizeBytes <= JOINT_CALLS.sendSizeBytesMax;
+      const isPlain = isSimple && isSmall && count === 1;
+      const timing =
+        isPlain || (isSimple && drafted === undefined)
+          ? NOT_HELD
+          : this.#timingOf(id, drafted, attempts.length);
+      const { messageGroup } = id;
+      const { isClassic } = isPlain ? (drafted ?? id) : id;
+      drafts ??= { view, messageGroup, isClassic, isPlain };
+      if (timing === null || messageGroup !== drafts.messageGroup || isClassic !== drafts.isClassic)
+        return null;
+      attempts.push(this.#attemptOf(drafts, id, timing, taken));
       sizeBytes += layout.bodySizeBytes;
     }
-    return sizeBytes > LIMITS.sendSizeBytesMax ? null : drafts;
+    return sizeBytes > LIMITS.sendSizeBytesMax ? null : attempts;
   }
 
-  #validDraftOf(
-    layout: MessageLayout,
+  /** @returns null unless the head, the body and the properties are valid */
+  #validProperties(): ScannedProperties | null {
+    const view = this.#view;
+    const { at, propertiesAt, sizeBytes } = layout;
+    const flags = isCompressedAt(view, at) ? compressionFlagsOf(bodyOf(view, layout)) : 0;
+    const bodyCrc = view.getUint32(at + BODY_CRC_AT);
+    if (!hasValidHead(view, layout, flags)) return null;
+    if (bodyCrc !== 0 && bodyCrc !== bodyCrcOf(bodyOf(view, layout))) return null;
+    return propertiesIn(view, propertiesAt, at + sizeBytes);
+  }
+
+  #timingOf(
+    id: ScannedProperties,
     drafted: DraftedSend | undefined,
     number: number,
-    isAlone: boolean,
-  ): Draft | null {
-    const view = this.#view;
-    const { at, bodySizeBytes, propertiesAt, sizeBytes } = layout;
-    const isCompressed = (view.getInt32(at + SYS_FLAG_AT) & SYS_FLAG.bodyCompressed) !== 0;
-    const flags = isCompressed ? compressionFlagsOf(bodyOf({ view, layout })) : 0;
-    const id = hasValidHead(view, layout, flags)
-      ? propertiesIn(view, propertiesAt, at + sizeBytes)
-      : null;
-    const bodyCrc = view.getUint32(at + BODY_CRC_AT);
-    if (id === null || (bodyCrc !== 0 && bodyCrc !== bodyCrcOf(bodyOf({ view, layout }))))
-      return null;
-    const isSimple = id.special === null && !isCompressed;
-    if (isSimple && drafted === undefined)
-      return this.#draftOf(layout, id, id.isClassic, NOT_HELD, isAlone);
+  ): Timing | null {
     if (drafted === undefined) return null;
-    if (isSimple && isAlone && bodySizeBytes <= JOINT_CALLS.sendSizeBytesMax)
-      return this.#draftOf(layout, id, drafted.isClassic, NOT_HELD, true);
     // When a send crosses into another broker group, its client id may name that and its drafts not (forwarded-sends.ts).
     const sender = drafted.clientId === undefined ? '' : senderOf(drafted.clientId);
     if (!isBinaryAt(this.#bytes, id.senderFrom, id.senderTo, sender)) return null;
-    const timing = timingOf(id, drafted.firstChecks[number]?.afterMs);
-    return timing && this.#draftOf(layout, id, id.isClassic, timing, false);
+    if (id.special === null) return NOT_HELD;
+    return timingOf(id.special, id.messageGroup, drafted.firstChecks[number]?.afterMs);
   }
 
-  #draftOf(
-    layout: MessageLayout,
-    id: PlainProperties,
-    isClassic: boolean,
-    timing: Timing,
-    isPlain: boolean,
-  ): Draft {
-    const view = this.#view;
-    const idHash = idHashOf(idTerm.readId(this.#bytes, view, id));
-    return { view, layout, id, idHash, isClassic, timing, isPlain };
+  #attemptOf(drafts: SentDrafts, id: ByteRange, timing: Timing, taken: Attempt['taken']): Attempt {
+    const { at, bodySizeBytes } = layout;
+    const idHash = idHashOf(idTerm.readId(this.#bytes, this.#view, id));
+    const draft = { drafts, at, idFrom: id.from, idTo: id.to, idHash, bodySizeBytes, timing };
+    return new Attempt(draft, taken);
   }
+}
+
+function isCompressedAt(view: DataView, at: number): boolean {
+  return (view.getInt32(at + SYS_FLAG_AT) & SYS_FLAG.bodyCompressed) !== 0;
 }
 
 /** @returns null unless the special properties are valid, and written as `propertiesOf` writes them */
 function timingOf(
-  { messageGroup, special }: ScannedProperties,
+  special: ReadonlyMap<string, string>,
+  messageGroup: string | undefined,
   firstCheckAfterMs: number | undefined,
 ): Timing | null {
-  if (special === null) return NOT_HELD;
   const numberOf = (name: string, form: RegExp) => {
     const text = special.get(name);
     if (text === undefined) return undefined;

@@ -1,11 +1,11 @@
 /** A message of a send, in the form in which a topic with a period stores it: flagged, and with its key renamed. */
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { type OnceTexts, onceTextsIn } from '../../../../protocol/message/keyed-record.ts';
+import { emptyLayout, messageLayoutAt } from '../../../../protocol/message/message-record.ts';
 import { ONCE_KEY_SIZE_BYTES_MAX, ONCE_PROPERTY } from '../../../../protocol/message/once-key.ts';
 import type { OutgoingMessage } from '../../../common/broker-api.ts';
 import type { SentMessage } from '../../../common/drafts.ts';
 import { quoted } from '../../../common/names.ts';
-import type { DraftLayout } from '../../core/leader/record-batch.ts';
 import type { KeyUse } from '../once/key-register.ts';
 import { ONCE } from '../once/limits.ts';
 import { Attempt, type Draft } from './pending-send.ts';
@@ -33,6 +33,10 @@ export class KeyedAttempt extends Attempt implements KeyUse {
     this.sinceMs = sinceMsOf(since, nowMs);
   }
 
+  override get isKeyed(): boolean {
+    return true;
+  }
+
   override get message(): OutgoingMessage & { readonly isKeyed: true } {
     const sent = super.message;
     const {
@@ -48,24 +52,23 @@ export class KeyedAttempts {
   /** The drafts of a request share one view, and so one buffer. */
   #view: DataView | null = null;
   #bytes: Buffer = Buffer.alloc(0);
+  readonly #layout = emptyLayout();
 
   /** @throws BrokerError */
   of(attempt: Attempt, nowMs: number): KeyedAttempt {
-    const { draft } = attempt;
     // The key stays in its place in a plain send, and follows the producer's other properties in any other.
-    if (!draft?.isPlain) {
+    if (!attempt.isDraft() || !attempt.drafts.isPlain) {
       const { message, sender } = attempt;
       const { [ONCE_PROPERTY.key]: key, [ONCE_PROPERTY.since]: since } = message.userProperties;
       return new KeyedAttempt({ message, sender }, { key, since }, nowMs);
     }
-    const { view } = draft;
+    const { view } = attempt.drafts;
     if (view !== this.#view)
       this.#bytes = Buffer.from(view.buffer, view.byteOffset, view.byteLength);
     this.#view = view;
     // Only the copy in the proposal changes, because the caller may offer its draft to another leader.
-    const layout: DraftLayout = draft.layout;
-    layout.isKeyed = true;
-    return new KeyedAttempt(draft, onceTextsIn(this.#bytes, view, layout), nowMs);
+    const texts = onceTextsIn(this.#bytes, view, messageLayoutAt(view, attempt.at, this.#layout));
+    return new KeyedAttempt(attempt, texts, nowMs);
   }
 }
 

@@ -1,10 +1,10 @@
 /** A send and its messages while the leader decides about them, whether they arrived decoded or as drafts. */
 import { viewOf } from '../../../../base/bytes.ts';
 import type { PhysicalOffset } from '../../../../base/units.ts';
-import { messageLayoutAt } from '../../../../protocol/message/message-record.ts';
+import { TOTAL_SIZE_AT } from '../../../../protocol/message/message-record.ts';
 import { MESSAGE_TYPES } from '../../../../protocol/message/message-types.ts';
 import { isDelayed, type Timing } from '../../../../protocol/message-contents.ts';
-import type { DraftRecord } from '../../../../protocol/message-draft.ts';
+import type { DraftRun } from '../../../../protocol/message-draft.ts';
 import type {
   DerivedState,
   MessagePlace as QueuedPlace,
@@ -21,7 +21,6 @@ import {
   senderOf,
   withoutEntryMark,
 } from '../../../common/message-identity.ts';
-import type { PlainProperties } from '../../../common/plain-properties.ts';
 import type { JoinedJob } from '../../core/leader/queue-appender.ts';
 import { topicNotFound } from '../../core/metadata/metadata.ts';
 
@@ -41,19 +40,42 @@ export interface MessagePlace extends QueuedPlace {
   readonly messageId?: string;
 }
 
-/** A draft that is valid as it is. */
-export interface Draft extends DraftRecord {
-  readonly id: PlainProperties;
-  readonly idHash: number;
+/** What the drafts of one send have in common, if they are valid as they are. */
+export interface SentDrafts {
+  readonly view: DataView;
+  readonly messageGroup: string | undefined;
   readonly isClassic: boolean;
-  readonly timing: Timing;
-  /** It is a plain send of its own. */
+  /** It is a plain send of one message. */
   readonly isPlain: boolean;
 }
 
-/** One message of a send. A draft is decoded only if another message may have its id. */
+/** One of those drafts. Places are in their view. */
+export interface Draft {
+  readonly drafts: SentDrafts;
+  readonly at: number;
+  readonly idFrom: number;
+  readonly idTo: number;
+  readonly idHash: number;
+  readonly bodySizeBytes: number;
+  readonly timing: Timing;
+}
+
+/** A decoded message, and what has been computed from it. */
+interface Decoded extends SentMessage {
+  who?: string;
+  print?: number;
+  identity?: MessageIdentity;
+}
+
+/** One message of a send, and its only object. A draft is decoded only if another message may have its id. */
 export class Attempt {
-  readonly draft: Draft | null;
+  /** null: the message arrived decoded, and has no places. */
+  readonly drafts: SentDrafts | null = null;
+  readonly at: number = 0;
+  readonly idFrom: number = 0;
+  readonly idTo: number = 0;
+  readonly bodySizeBytes: number;
+  readonly timing: Timing;
   /** Whether the de-duplication window may hold the message's id. Valid for one turn. */
   mayBeKnown = false;
   /** Whether the window does hold the id, for this message or another. */
@@ -72,23 +94,39 @@ export class Attempt {
   readonly taken: Set<PhysicalOffset> | null;
   /** Set while the message is being proposed; resolves when the outcome is known, even if it is a failure. */
   settled: Promise<void> | undefined = undefined;
-  #sent: SentMessage | null;
-  #idHash: number | null;
-  #who: string | null = null;
-  #print: number | null = null;
-  #identity: MessageIdentity | null = null;
+  #sent: Decoded | null = null;
+  #idHash: number | null = null;
 
+  /** @param source is not kept */
   constructor(source: SentMessage | Draft, taken: Set<PhysicalOffset> | null = null) {
-    const isDraft = 'layout' in source;
-    this.draft = isDraft ? source : null;
-    this.#sent = isDraft ? null : source;
-    this.#idHash = isDraft ? source.idHash : null;
     this.taken = taken;
+    if (!('drafts' in source)) {
+      const { message, sender } = source;
+      this.#sent = { message, sender };
+      this.bodySizeBytes = message.body.length;
+      this.timing = message;
+      return;
+    }
+    this.drafts = source.drafts;
+    this.at = source.at;
+    this.idFrom = source.idFrom;
+    this.idTo = source.idTo;
+    this.#idHash = source.idHash;
+    this.bodySizeBytes = source.bodySizeBytes;
+    this.timing = source.timing;
   }
 
-  get #decoded(): SentMessage {
-    this.#sent ??= decodeDraft(this.draft!, this.timing.firstCheckAfterMs); // one of the two is set
+  get #decoded(): Decoded {
+    this.#sent ??= decodeDraft(this.drafts!.view, this.at, this.timing.firstCheckAfterMs); // one of the two is set
     return this.#sent;
+  }
+
+  isDraft(): this is Draft {
+    return this.drafts !== null;
+  }
+
+  get isKeyed(): boolean {
+    return false;
   }
 
   get message(): OutgoingMessage {
@@ -96,9 +134,11 @@ export class Attempt {
   }
 
   get messageId(): string {
-    if (this.draft === null) return this.message.messageId;
-    const { view, id } = this.draft;
-    return Buffer.from(view.buffer, view.byteOffset + id.from, id.to - id.from).toString('latin1');
+    if (this.drafts === null) return this.message.messageId;
+    const { buffer, byteOffset } = this.drafts.view;
+    return Buffer.from(buffer, byteOffset + this.idFrom, this.idTo - this.idFrom).toString(
+      'latin1',
+    );
   }
 
   get sender(): string | null {
@@ -107,16 +147,12 @@ export class Attempt {
 
   /** The sender; if that is unknown, the born host and time. */
   get who(): string {
-    this.#who ??= withoutEntryMark(this.sender) ?? originOf(this.message);
-    return this.#who;
+    this.#decoded.who ??= withoutEntryMark(this.sender) ?? originOf(this.message);
+    return this.#decoded.who;
   }
 
   get messageGroup(): string | undefined {
-    return (this.draft?.id ?? this.message).messageGroup;
-  }
-
-  get timing(): Timing {
-    return this.draft?.timing ?? this.message;
+    return (this.drafts ?? this.message).messageGroup;
   }
 
   /** As in RocketMQ, the fields of a message determine its type. The first that applies counts. */
@@ -125,18 +161,14 @@ export class Attempt {
     if (timing.isTransactional === true) return MESSAGE_TYPES.transaction;
     if (isDelayed(timing)) return MESSAGE_TYPES.delay;
     if (this.messageGroup !== undefined) return MESSAGE_TYPES.fifo;
-    if (this.draft !== null) return MESSAGE_TYPES.normal;
+    if (this.drafts !== null) return MESSAGE_TYPES.normal;
     if (this.message.priority !== undefined) return MESSAGE_TYPES.priority;
     return this.message.liteTopic === undefined ? MESSAGE_TYPES.normal : MESSAGE_TYPES.lite;
   }
 
   /** Only the classic port marks messages as traced. */
   get isClassic(): boolean {
-    return this.draft?.isClassic ?? this.message.isTraced === true;
-  }
-
-  get bodySizeBytes(): number {
-    return this.draft === null ? this.message.body.length : this.draft.layout.bodySizeBytes;
+    return this.drafts?.isClassic ?? this.message.isTraced === true;
   }
 
   get idHash(): number {
@@ -150,22 +182,34 @@ export class Attempt {
   }
 
   get print(): number {
-    this.#print ??= printOf(this.message, this.who);
-    return this.#print;
+    this.#decoded.print ??= printOf(this.message, this.who);
+    return this.#decoded.print;
   }
 
   get identity(): MessageIdentity {
-    this.#identity ??= identityOf(this.message, this.sender);
-    return this.#identity;
+    this.#decoded.identity ??= identityOf(this.message, this.sender);
+    return this.#decoded.identity;
   }
+}
 
-  /** What the leader copies into the log. @throws BrokerError */
-  recordIn(state: DerivedState): DraftRecord {
-    if (this.draft !== null) return this.draft;
-    const { message, sender } = this;
-    const view = viewOf(draftOf(message, sender, liteOrderKeyOf(state, message)));
-    return { view, layout: messageLayoutAt(view, 0) };
+/** What the leader copies into the log. The drafts of a batch are usually one run. @throws BrokerError */
+export function runsOf(attempts: readonly Attempt[], state: DerivedState): readonly DraftRun[] {
+  const runs: DraftRun[] = [];
+  let run: DraftRun | null = null;
+  for (const attempt of attempts) {
+    const { at: from, drafts } = attempt;
+    const view =
+      drafts?.view ??
+      viewOf(draftOf(attempt.message, attempt.sender, liteOrderKeyOf(state, attempt.message)));
+    if (run === null || run.view !== view || run.to !== from) {
+      // A message that is written here has its key in the stored form already.
+      run = { view, from, to: from, count: 0, isKeyed: drafts !== null && attempt.isKeyed };
+      runs.push(run);
+    }
+    run.to += view.getUint32(from + TOTAL_SIZE_AT);
+    run.count++;
   }
+  return runs;
 }
 
 /** @returns null if the message has no lite topic */
@@ -212,7 +256,7 @@ export function isOrderedSend(send: PendingSend): boolean {
 }
 
 /** @param sources the messages of one send */
-export function attemptsOf(sources: readonly (SentMessage | Draft)[]): readonly Attempt[] {
+export function attemptsOf(sources: readonly SentMessage[]): readonly Attempt[] {
   const taken = sources.length > 1 ? new Set<PhysicalOffset>() : null;
   return sources.map((source) => new Attempt(source, taken));
 }

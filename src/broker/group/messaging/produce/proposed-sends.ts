@@ -4,7 +4,7 @@
  */
 import type { Term } from '../../../../base/units.ts';
 import type { HostAddress } from '../../../../protocol/message/host-address.ts';
-import { type DraftRecord, placedSizeOf } from '../../../../protocol/message-draft.ts';
+import { type DraftRun, placedSizeOf } from '../../../../protocol/message-draft.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import type { ShownQueue } from '../../../../store/state/features/forks/shown-queue.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
@@ -20,7 +20,7 @@ import {
 import type { StandbyLag } from '../../core/standby/standby-lag.ts';
 import type { Claims } from './claims.ts';
 import { type DelayedSends, placesOfDelayed } from './delayed-sends.ts';
-import type { Attempt, MessagePlace, PendingSend } from './pending-send.ts';
+import { type Attempt, type MessagePlace, type PendingSend, runsOf } from './pending-send.ts';
 import type { RecentSends } from './recent-sends.ts';
 
 export interface ProposedSendsOptions {
@@ -41,8 +41,8 @@ interface Party {
   readonly delayed: DelayedSends | null;
   readonly sends: PendingSend[];
   readonly attempts: Attempt[];
-  /** One for each attempt that is not held. */
-  readonly records: DraftRecord[];
+  /** The drafts of the attempts that are not held. */
+  readonly runs: DraftRun[];
   joined: readonly JoinedJob[] | undefined;
   sizeBytes: number;
   takenIdCount: number;
@@ -78,9 +78,9 @@ export class ProposedSends {
   ): void {
     const { claims, standbys, state, storeAddress } = this.#options;
     const queued = delayed === null ? fresh : fresh.filter((each) => !delayed.has(each));
-    const records = queued.map((attempt) => attempt.recordIn(state));
+    const runs = runsOf(queued, state);
     let sizeBytes = 0;
-    for (const { layout } of records) sizeBytes += placedSizeOf(layout, storeAddress);
+    for (const run of runs) sizeBytes += placedSizeOf(run, storeAddress);
     const joined = send.bundle?.take();
     standbys.admit(fresh.length);
     const party = this.#partyFor(send.topic, queueId, delayed, sizeBytes);
@@ -95,7 +95,7 @@ export class ProposedSends {
       if (wasClaimed || attempt.isIdKnown) party.takenIdCount++;
       party.attempts.push(attempt);
     }
-    for (const record of records) party.records.push(record);
+    party.runs.push(...runs);
   }
 
   /** Rejects only after all parties have ended: a caller that hears of a lost leadership sends everything again. */
@@ -127,7 +127,7 @@ export class ProposedSends {
       delayed,
       sends: [],
       attempts: [],
-      records: [],
+      runs: [],
       joined: undefined,
       sizeBytes: 0,
       takenIdCount: 0,
@@ -139,10 +139,10 @@ export class ProposedSends {
   }
 
   #appendOf(party: Party): Append {
-    const { topic, queueId, delayed, records } = party;
+    const { topic, queueId, delayed, runs } = party;
     const commands = delayed === null ? [] : [...delayed.values()].flat();
     const sizeBytes = commands.reduce((sum, { bytes }) => sum + bytes.length, party.sizeBytes);
-    const drafts = { records, storeHost: this.#options.storeAddress };
+    const drafts = { runs, storeHost: this.#options.storeAddress };
     return {
       topic,
       queueId,

@@ -3,12 +3,12 @@ import { viewOf } from '../../../../base/bytes.ts';
 import { QUEUE_ID_AT } from '../../../../protocol/message/message-record.ts';
 import { ANY_QUEUE } from '../../../../protocol/message-draft.ts';
 import { BrokerError, type SendDraftsRequest } from '../../../common/broker-api.ts';
-import { decodeSend, layoutsOf } from '../../../common/drafts.ts';
+import { decodeSend, draftCountOf, draftsEnd } from '../../../common/drafts.ts';
 import { JOINT_CALLS as LIMITS } from '../../../common/limits/produce.ts';
 import type { PlainProperties } from '../../../common/plain-properties.ts';
 import { checkPlainTopic } from '../../../common/send-validation.ts';
 import { DraftChecker } from './draft-checker.ts';
-import { type Attempt, attemptsOf, type PendingSend, pendingSendOf } from './pending-send.ts';
+import { type Attempt, type PendingSend, pendingSendOf } from './pending-send.ts';
 import { refuse } from './proposed-sends.ts';
 
 interface DraftsToSend extends SendDraftsRequest {
@@ -27,21 +27,19 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
   }
   const view = viewOf(drafts);
   const checker = new DraftChecker(view);
-  const layouts = layoutsOf(view);
-  const counts = countsOf(request, layouts.length);
+  const counts = countsOf(request, draftCountOf(view));
   const topics = new Set(request.topics);
   const pending: PendingSend[] = [];
-  for (let run = -1, next = 0; next < layouts.length; ) {
+  for (let run = -1, end = 0; end < drafts.length; ) {
     const number = pending.length;
     const drafted = sends[number];
-    const layout = layouts[next]!; // below the length
-    const own = layouts.slice(next, next + (counts?.[number] ?? 1));
-    next += own.length;
+    const count = counts?.[number] ?? 1;
+    const from = end;
+    end = draftsEnd(view, from, count);
     if (quotaUsers[run + 1]?.from === number) run++;
     const quotaUser = run < 0 ? undefined : quotaUsers[run]?.user;
-    const topic = checker.topicOf(layout);
-    const chosen =
-      drafted === undefined ? view.getUint32(layout.at + QUEUE_ID_AT) : drafted.queueId;
+    const topic = checker.topicAt(from);
+    const chosen = drafted === undefined ? view.getUint32(from + QUEUE_ID_AT) : drafted.queueId;
     let send: PendingSend = {
       topic,
       attempts: NO_ATTEMPTS,
@@ -57,12 +55,12 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
     try {
       // Access control has authorized the topics that the request names. Validation refuses a send with several topics.
       if (!topics.has(topic)) throw invalidDraft('is for a topic that the request does not name');
-      const valid = checker.validDraftsOf(own, drafted, checkedIds?.[number]);
+      const valid = checker.attemptsOf(from, count, drafted, checkedIds?.[number]);
       if (valid !== null) {
         checkPlainTopic(topic);
-        send.attempts = attemptsOf(valid);
+        send.attempts = valid;
       } else if (drafted === undefined) throw invalidDraft('is not a plain message');
-      else send = pendingSendOf({ ...decodeSend(drafts, own, drafted), quotaUser });
+      else send = pendingSendOf({ ...decodeSend(drafts.subarray(from, end), drafted), quotaUser });
     } catch (error) {
       refuse(send, error);
     }
