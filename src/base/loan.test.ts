@@ -40,8 +40,8 @@ test('an ended loan is overwritten, refuses any use, and gives its memory to the
 
 test('spare memory is bounded', () => {
   for (const [sizeBytes, keptCount] of [
-    [MIB / 2, 2],
-    [MIB + 1, 0],
+    [4 * MIB, 2],
+    [4 * MIB + 1, 0],
   ] as const) {
     const borrow = () => Array.from({ length: 4 }, () => new Loan(sizeBytes));
     const loans = borrow();

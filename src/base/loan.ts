@@ -10,10 +10,10 @@ import { KIB, MIB } from './sizes.ts';
 
 /** Sizes are powers of two between these. A larger loan is new memory, and is not kept. */
 const SIZE_BYTES_MIN = KIB / 2;
-const SIZE_BYTES_MAX = MIB;
-/** Of each size, spare memory is kept up to both bounds: 7 MiB in all. */
+const SIZE_BYTES_MAX = 4 * MIB;
+/** Of each size, spare memory is kept up to both bounds. */
 const SPARE_COUNT_MAX = 64;
-const SPARE_BYTES_MAX = MIB;
+const SPARE_BYTES_MAX = 8 * MIB;
 const ENDED_BYTE = 0xdd;
 
 interface Memory {
@@ -21,8 +21,8 @@ interface Memory {
   readonly view: DataView;
 }
 
-/** By the leading zeros of the size. */
-const spares = Array.from({ length: 32 }, (): Memory[] => []);
+/** By the leading zeros of the size. A full collection takes them all, unless they were in use while it ran. */
+let spares: WeakRef<Memory[][]> | null = null;
 
 /** Bytes that are appended to. They are not cleared. */
 export class Loan {
@@ -79,7 +79,12 @@ export class Loan {
 }
 
 function sparesOf(sizeBytes: number): Memory[] {
-  return spares[Math.clz32(sizeBytes)]!; // the size is not 0
+  let all = spares?.deref();
+  if (all === undefined) {
+    all = Array.from({ length: 32 }, () => []);
+    spares = new WeakRef(all);
+  }
+  return all[Math.clz32(sizeBytes)]!; // the size is not 0
 }
 
 function memoryFor(neededBytes: number): Memory {

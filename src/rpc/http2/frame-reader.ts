@@ -2,6 +2,7 @@
  * Cuts a client's bytes into frames, checks the form of each, and joins header blocks (RFC 9113, sections 3.4, 4 and 6).
  * A frame that lies within one chunk is not copied.
  */
+import { Loan } from '../../base/loan.ts';
 import {
   broken,
   ConnectionError,
@@ -45,15 +46,16 @@ export class FrameReader {
   to = 0;
   /** With padding, as flow control counts it. */
   sizeBytes = 0;
+  /** The bytes are reused when the callback returns. Only DATA can be lent. */
+  isLent = false;
   endsStream = false;
   isAck = false;
   /** The preface and the first SETTINGS have arrived. */
   isGreeted = false;
   readonly #onFrame: (frame: FrameReader) => void;
   #prefaceAt = 0;
-  /** A frame that the end of a chunk has cut: first its head, then all of it. */
-  #cut = NO_BYTES;
-  #cutBytes = 0;
+  /** The part of a frame that came before the end of a chunk. */
+  #cut: Loan | null = null;
   /** The fragments of an unfinished header block. */
   #fragments: Buffer[] = [];
   #fragmentsBytes = 0;
@@ -63,7 +65,7 @@ export class FrameReader {
   }
 
   get heldBytes(): number {
-    return this.#cut.length + this.#fragmentsBytes;
+    return (this.#cut?.bytes.length ?? 0) + this.#fragmentsBytes;
   }
 
   /** @throws ConnectionError, after which the reader is unusable */
@@ -73,7 +75,7 @@ export class FrameReader {
       if (chunk[at++] !== PREFACE[this.#prefaceAt++]) throw broken('This port speaks HTTP/2');
     }
     while (at < chunk.length) {
-      const hasHead = this.#cutBytes === 0 && chunk.length - at >= FRAME_HEAD_BYTES;
+      const hasHead = this.#cut === null && chunk.length - at >= FRAME_HEAD_BYTES;
       const end = hasHead ? at + frameBytesAt(chunk, at) : chunk.length + 1;
       if (end <= chunk.length) this.#frame(chunk, at, end);
       at = end <= chunk.length ? end : at + this.#collect(chunk, at);
@@ -83,21 +85,19 @@ export class FrameReader {
 
   /** @returns how many bytes it took */
   #collect(chunk: Buffer, at: number): number {
-    if (this.#cutBytes === 0) this.#cut = Buffer.alloc(FRAME_HEAD_BYTES);
+    this.#cut ??= new Loan(FRAME_HEAD_BYTES);
     const cut = this.#cut;
-    const takenBytes = chunk.copy(cut, this.#cutBytes, at);
-    this.#cutBytes += takenBytes;
-    if (this.#cutBytes < cut.length) return takenBytes;
-    const frameBytes = frameBytesAt(cut, 0);
-    if (frameBytes > cut.length) {
-      // A new buffer each time, because a decoded message aliases it.
-      this.#cut = Buffer.allocUnsafeSlow(frameBytes);
-      cut.copy(this.#cut);
-    } else {
-      this.#cut = NO_BYTES;
-      this.#cutBytes = 0;
-      this.#frame(cut, 0, frameBytes);
-    }
+    const wholeBytes = () =>
+      cut.length < FRAME_HEAD_BYTES ? FRAME_HEAD_BYTES : frameBytesAt(cut.bytes, 0);
+    const takenBytes = Math.min(wholeBytes() - cut.length, chunk.length - at);
+    const to = cut.extend(takenBytes);
+    chunk.copy(cut.bytes, to, at, at + takenBytes);
+    if (cut.length < wholeBytes()) return takenBytes;
+    this.#cut = null;
+    this.isLent = cut.bytes[HEAD_AT.type] === FRAME.data;
+    this.#frame(this.isLent ? cut.bytes : Buffer.from(cut.used), 0, cut.length);
+    this.isLent = false;
+    cut.end();
     return takenBytes;
   }
 
