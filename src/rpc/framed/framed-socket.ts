@@ -31,6 +31,7 @@ export class FramedSocket extends EventEmitter {
   #writtenAtMs = Number.NEGATIVE_INFINITY;
   #why = 'Connection dropped';
 
+  /** @param socket must not read written bytes after their callback, as a stream in memory would */
   constructor(socket: Duplex, keepaliveMs = KEEPALIVE_MS) {
     super();
     this.#socket = socket;

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { EventEmitter, on, once } from 'node:events';
 import { connect } from 'node:net';
-import { PassThrough } from 'node:stream';
+import { Duplex, PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { ServerCredentials, status } from '@grpc/grpc-js';
@@ -117,6 +117,23 @@ test('a silent connection is given up', async (t) => {
   // The server waits for the end of the opening.
   socket.write('F');
   match((await once(new FramedSocket(socket, 5), 'close'))[0], /silent/);
+});
+
+test('a message is copied at once, and stays intact while the socket is behind', (t) => {
+  const writes: { frame: Buffer; done: () => void }[] = [];
+  const socket = new Duplex({
+    read: () => {},
+    write: (frame: Buffer, _, done) => void writes.push({ frame, done }),
+  });
+  t.after(() => socket.destroy());
+  const [framed, reused] = [new FramedSocket(socket), Buffer.alloc(2)];
+  for (const value of [1, 2, 3]) framed.writePieces([reused.fill(value), Buffer.of(9)]);
+  for (const value of [1, 2, 3]) {
+    const { frame, done } = writes.shift()!;
+    framed.write(Buffer.alloc(7));
+    deepEqual([...frame], [0, 0, 0, 3, value, value, 9]);
+    done();
+  }
 });
 
 test('a keepalive is sent only if no message has just been sent', (t) => {

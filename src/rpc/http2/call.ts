@@ -30,7 +30,14 @@ import type { Upload } from './uploads.ts';
 /** A window is renewed when this much of it is used, so any smaller message fits without an admission. */
 const RENEWAL_BYTES = INITIAL_WINDOW_BYTES >> 1;
 const NO_REQUEST = {};
-const END_OF_DATA = { bytes: NO_BYTES, from: 0, to: 0, sizeBytes: 0, isLent: false, endsStream: true };
+const END_OF_DATA = {
+  bytes: NO_BYTES,
+  from: 0,
+  to: 0,
+  sizeBytes: 0,
+  isLent: false,
+  endsStream: true,
+};
 type Data = Readonly<typeof END_OF_DATA>;
 
 export class Call implements HandledCall, UndecodedCall, SendingStream, Upload, Inflation {

@@ -11,6 +11,21 @@ import { UPLOADS_BYTES_MAX } from './limits.ts';
 
 const { call, data, frame, headers, message } = wire;
 
+test('requests stay intact, wherever a read cuts their frames', () => {
+  const bodies = ['first', 'second'];
+  const bytes = Buffer.concat(bodies.map((body, at) => call(3 + 2 * at, '/hold', body)));
+  for (let sizeBytes = 1; sizeBytes < bytes.length; sizeBytes++) {
+    const rig = new Rig();
+    const { connection } = rig.user();
+    for (let at = 0; at < bytes.length; at += sizeBytes)
+      connection.receive(bytes.subarray(at, at + sizeBytes), 0);
+    deepEqual(
+      rig.served.slice(1).map(({ request }) => String(request)),
+      bodies,
+    );
+  }
+});
+
 test('a request is parsed where it lies, and the answers of a turn share one buffer', () => {
   const rig = new Rig();
   const client = rig.user();
