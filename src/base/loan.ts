@@ -11,7 +11,7 @@ import { KIB, MIB } from './sizes.ts';
 /** Sizes are powers of two between these. A larger loan is new memory, and is not kept. */
 const SIZE_BYTES_MIN = KIB / 2;
 const SIZE_BYTES_MAX = 4 * MIB;
-/** Of each size, spare memory is kept up to both bounds. */
+/** Spare memory of each size is kept up to both bounds. */
 const SPARE_COUNT_MAX = 64;
 const SPARE_BYTES_MAX = 8 * MIB;
 const ENDED_BYTE = 0xdd;

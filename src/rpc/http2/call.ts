@@ -30,15 +30,8 @@ import type { Upload } from './uploads.ts';
 /** A window is renewed when this much of it is used, so any smaller message fits without an admission. */
 const RENEWAL_BYTES = INITIAL_WINDOW_BYTES >> 1;
 const NO_REQUEST = {};
-const END_OF_DATA = {
-  bytes: NO_BYTES,
-  from: 0,
-  to: 0,
-  sizeBytes: 0,
-  isLent: false,
-  endsStream: true,
-};
-type Data = Readonly<typeof END_OF_DATA>;
+const END_OF_DATA = { bytes: NO_BYTES, from: 0, to: 0, sizeBytes: 0, endsStream: true };
+type Data = Readonly<typeof END_OF_DATA & { isLent?: boolean }>;
 
 export class Call implements HandledCall, UndecodedCall, SendingStream, Upload, Inflation {
   readonly id: number;
@@ -179,15 +172,14 @@ export class Call implements HandledCall, UndecodedCall, SendingStream, Upload, 
     }
   }
 
-  receive({ bytes, from, to, sizeBytes, isLent, endsStream }: Data): void {
+  receive({ bytes, from, to, sizeBytes, endsStream, isLent }: Data): void {
     this.#receiveWindowBytes -= sizeBytes;
     if (this.#hasRequestEnded) this.reset(ERROR.streamClosed);
     else if (this.#receiveWindowBytes < 0) this.reset(ERROR.flowControl);
     else if (this.#account(to - from, endsStream) && !this.#isOver) {
       if (this.#method !== null) {
         this.host.allowance.earnFrames((to - from) / BYTES_PER_FRAME);
-        this.inbox.append(bytes, from, to);
-        if (isLent) this.inbox.keep();
+        this.inbox.append(bytes, from, to, isLent);
         if (this.#intake && this.#encoding === 'identity') this.host.pacedBytes += to - from;
         this.#awaitedMs = caughtUp(this.#awaitedMs, to - from);
         if ((this.#admittedBytes ?? 0) > 0) this.host.uploads.onProgress();

@@ -45,12 +45,14 @@ export class Inbox {
     return this.#ownBytes === 0 && this.sizeBytes > 0;
   }
 
-  append(bytes: Buffer, from: number, to: number): void {
+  /** @param isLent the bytes are reused when this returns */
+  append(bytes: Buffer, from: number, to: number, isLent = false): void {
     if (from === to) return;
     if (this.sizeBytes === 0) {
       this.#bytes = bytes;
       this.#from = from;
       this.#to = to;
+      if (isLent) this.keep();
       return;
     }
     if (this.#to + to - from > this.#ownBytes) {

@@ -39,7 +39,7 @@ const NOT_HELD: Timing = Object.freeze({});
 const TIME = /^(0|[1-9]\d{0,14})$/;
 const idTerm = new IndexTerms();
 
-/** Of the draft that is being checked. */
+/** Describes the draft that is being checked. */
 const layout = emptyLayout();
 
 /** Checks the drafts of one request, which must be records. */
