@@ -14,6 +14,7 @@ import {
   MESSAGE_PROPERTY,
 } from './message/message-properties.ts';
 import {
+  encodeMessageRecord,
   isBodyCompressed,
   keysOf,
   messageIdOf,
@@ -271,6 +272,17 @@ export function deliveredMessageOf(
           messageId: properties.get(MESSAGE_PROPERTY.deadLetterOriginMessageId) ?? '',
         };
   return delivered;
+}
+
+/** The reverse of `deliveredMessageOf`, as far as consumers can tell. */
+export function recordOfDelivered(message: DeliveredMessage): Uint8Array {
+  const stored = storedMessageOf(message, null, message, message.storeHost);
+  const properties = new Map(stored.properties);
+  if (message.deadLetterOf !== null) {
+    properties.set(MESSAGE_PROPERTY.deadLetterOriginTopic, message.deadLetterOf.topic);
+    properties.set(MESSAGE_PROPERTY.deadLetterOriginMessageId, message.deadLetterOf.messageId);
+  }
+  return encodeMessageRecord({ ...stored, properties });
 }
 
 /** What the leader adds when it appends. */

@@ -1,6 +1,8 @@
 /** Bugs in one kind of message each, planted in what a broker sees of its replica, its front or its requests. */
+
 import type { AskFront } from '../../src/broker/common/front-requests.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
+import { deliveriesIn } from '../../src/protocol/requests/consume.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
@@ -107,7 +109,7 @@ export function renewsUnasked(): Plant {
     inRequests((serve) => async (request, context) => {
       const answer = await serve(request, context);
       if (request.kind !== 'receive' || answer.kind !== 'received') return answer;
-      const handles = answer.messages.map(({ handle }) => handle);
+      const handles = deliveriesIn(answer).map(({ handle }) => handle);
       const renew = { kind: 'renew', group: request.group, topic: request.topic, handles } as const;
       if (handles.length > 0)
         options.clock.setTimer(2 * AGAIN_MS, () => void serve(renew, context).catch(() => null));

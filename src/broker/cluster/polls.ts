@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../io/clock.ts';
 import { hasReason } from '../../protocol/failures/reasons.ts';
-import type { LogEnd } from '../../protocol/requests/consume.ts';
+import { deliveriesIn, type LogEnd } from '../../protocol/requests/consume.ts';
 import { isFixed } from '../../protocol/topic-layout.ts';
 import {
   type AnswerTo,
@@ -63,13 +63,13 @@ export async function pollHolders(
       const found = await (ordered.length === 1
         ? ask(brokerGroup, poll, context)
         : pollOne(options, brokerGroup, poll, context));
-      start.onAnswer(brokerGroup, found instanceof BrokerError ? 0 : found.messages.length);
+      start.onAnswer(brokerGroup, found instanceof BrokerError ? 0 : deliveriesIn(found).length);
       if (found instanceof BrokerError) {
         failures.push(found);
         continue;
       }
       if (found.logEnds !== undefined) logEnds = withNewerEnds(logEnds, found.logEnds);
-      if (found.messages.length > 0) return withEnds(found);
+      if (deliveriesIn(found).length > 0) return withEnds(found);
       isStopped ||= found.isStopped === true;
     }
     const [failure] = failures;

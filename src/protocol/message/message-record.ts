@@ -302,13 +302,21 @@ export function decodeMessageRecord(bytes: Uint8Array, at = 0): StoredMessage {
     flag: view.getInt32(at + FLAG_AT),
     sysFlag: view.getInt32(at + SYS_FLAG_AT),
     bornTimestampMs: u64(view, at + BORN_TIMESTAMP_AT),
-    bornHost: bornHostText.read(view, at + BORN_HOST_AT, layout.storeTimestampAt),
+    bornHost: bornHostIn(view, layout),
     storeTimestampMs: u64(view, layout.storeTimestampAt),
-    storeHost: storeHostText.read(view, layout.storeHostAt, layout.reconsumeTimesAt),
+    storeHost: storeHostIn(view, layout),
     reconsumeTimes: view.getInt32(layout.reconsumeTimesAt),
     body,
     properties,
   };
+}
+
+export function bornHostIn(view: DataView, layout: MessageLayout): string {
+  return bornHostText.read(view, layout.at + BORN_HOST_AT, layout.storeTimestampAt);
+}
+
+export function storeHostIn(view: DataView, layout: MessageLayout): string {
+  return storeHostText.read(view, layout.storeHostAt, layout.reconsumeTimesAt);
 }
 
 /** @throws CorruptionError unless the bytes are message records, one after the other */
@@ -387,13 +395,22 @@ export function emptyLayout(): Record<keyof MessageLayout, number> {
 /** @returns the body. @throws CorruptionError when it is not the one that was stored. */
 export function verifyBody(bytes: Uint8Array, view: DataView, layout: MessageLayout): Uint8Array {
   const body = bytes.subarray(layout.bodyAt, layout.bodyAt + layout.bodySizeBytes);
-  refuseUnless(view.getUint32(layout.at + BODY_CRC_AT) === bodyCrcOf(body), 'body checksum');
+  verifiedCrcOf(body, view, layout);
   return body;
 }
 
+/** @returns all 32 bits of the body's checksum. @throws CorruptionError like `verifyBody` */
+export function verifiedCrcOf(body: Uint8Array, view: DataView, layout: MessageLayout): number {
+  const crc = crc32(body);
+  refuseUnless(view.getUint32(layout.at + BODY_CRC_AT) === (crc & BODY_CRC_MASK), 'body checksum');
+  return crc;
+}
+
 /** 31 bits: Java keeps the checksum in a signed int and RocketMQ drops the sign. */
+const BODY_CRC_MASK = 0x7fff_ffff;
+
 export function bodyCrcOf(body: Uint8Array): number {
-  return crc32(body) & 0x7fffffff;
+  return crc32(body) & BODY_CRC_MASK;
 }
 
 function assertWithinLimits(topicBytes: number, propertiesBytes: number, bodyBytes: number): void {

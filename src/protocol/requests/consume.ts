@@ -19,7 +19,7 @@ import {
   type ValueOf,
 } from '../wire/record-fields.ts';
 import { actorOfRequest } from './account.ts';
-import { listOf, optional, orNull, word, writeText } from './call-fields.ts';
+import { body, listOf, optional, orNull, word, writeText } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { idsIn, itemIds } from './item-ids.ts';
@@ -77,6 +77,17 @@ export const delivered = {
   deadLetterOf: field(18, orNull(message({ topic: field(1, text), messageId: field(2, text) }))),
 };
 
+/** A delivery whose message is not decoded. Its body is neither compressed nor large. */
+const storedDelivery = {
+  /** As it lies in the log. The reader verifies the checksum of its body. */
+  record: field(1, body),
+  /** As clients see it. */
+  queueOffset: field(2, queueOffset),
+  attempt: field(3, u32),
+  handle: field(4, text),
+  invisibleMs: field(5, u64),
+};
+
 /** Where the log of a broker group has ended, and the term of its last entry. */
 const logEnd = { brokerGroup: field(1, text), term: field(2, u64), endOffset: field(3, u64) };
 
@@ -108,6 +119,8 @@ export const receive = defineRequest('receive', 11, {
     mayBeLite: field(16, optional(flag)),
     /** The consumer polls each broker group itself. */
     isForOneGroup: field(17, optional(flag)),
+    /** The answer may have `stored` instead of `messages`. */
+    readsRecords: field(18, optional(flag)),
     /** The filter may be outdated for all messages after these. Absent: for those after the poll's arrival at the leader. */
     knownEnds: field(31, optional(list(logEnd))),
   },
@@ -117,6 +130,7 @@ export const receive = defineRequest('receive', 11, {
     isStopped: field(2, optional(flag)),
     /** Only in the answer to a poll with `knownEnds`. */
     logEnds: field(3, optional(list(logEnd))),
+    stored: field(4, optional(list(storedDelivery))),
   }),
   routeBy: ({ topic, isLite }) => ({
     to: isLite === true ? 'orderHome' : 'holdersRoundRobin',
@@ -125,10 +139,19 @@ export const receive = defineRequest('receive', 11, {
   nameHandles: (received, name) => ({
     ...received,
     messages: received.messages.map((each) => ({ ...each, handle: name(each.handle) })),
+    stored: received.stored?.map((each) => ({ ...each, handle: name(each.handle) })),
   }),
   byQueue: ({ topic, isClassic }, isFixed) => isClassic === true && isFixed(topic),
   traceAs: ({ group, clientId }) => ({ operation: 'deliver', group, clientId }),
 });
+
+/** The deliveries of an answer, in whichever form it has them. */
+export function deliveriesIn(received: {
+  readonly messages: readonly DeliveredMessage[];
+  readonly stored?: readonly StoredDelivery[] | undefined;
+}): readonly (DeliveredMessage | StoredDelivery)[] {
+  return received.stored ?? received.messages;
+}
 
 /** `staleHandle`: the delivery was replaced or undone; the caller no longer holds the message. */
 const ACK_OUTCOMES = ['ok', 'staleHandle', 'invalidHandle'] as const;
@@ -352,6 +375,7 @@ export const resetOffset = defineRequest('resetOffset', 24, {
 });
 
 export type DeliveredMessage = ValueOf<typeof delivered>;
+export type StoredDelivery = ValueOf<typeof storedDelivery>;
 export type LogEnd = ValueOf<typeof logEnd>;
 export type ReceiveRequest = RequestOf<typeof receive>;
 export type AckRequest = RequestOf<typeof ack>;

@@ -18,6 +18,7 @@ const FIRST_SIZE_BYTES = 4 * KIB;
 /** Shorter texts are copied character by character, which is faster than asking the runtime. */
 const SHORT_TEXT_LENGTH_MAX = 128;
 const UTF8_BYTES_PER_UNIT_MAX = 3;
+const FRAME_PREFIX_BYTES = 5;
 const TWO_TO_28 = 2 ** 28;
 const TWO_TO_31 = 2 ** 31;
 /** A larger buffer is handed over with the message instead of being copied and reused. */
@@ -117,6 +118,30 @@ export class ByteWriter {
     this.#varint(bytes.length);
     this.#bytes.set(bytes, this.#at);
     this.#at += bytes.length;
+  }
+
+  /** Like `text`, for UTF-8 that lies in other bytes. What is malformed in it is replaced. */
+  textAt(source: Buffer, from: number, to: number): void {
+    this.#reserve(VARINT_SIZE_BYTES_MAX + to - from);
+    const [bytes, before] = [this.#bytes, this.#at];
+    this.#varint(to - from);
+    let [at, bits] = [this.#at, 0];
+    for (let i = from; i < to; i++) {
+      bits |= source[i]!; // the range lies within the source
+      bytes[at++] = source[i]!;
+    }
+    this.#at = bits > 0x7f ? before : at;
+    if (bits > 0x7f) this.text(source.toString(undefined, from, to));
+  }
+
+  /** Begins a message of a gRPC stream, which has a flag and a size before it. @returns the start to pass to `endFrame` */
+  beginFrame(): number {
+    return this.beginMessage(FRAME_PREFIX_BYTES);
+  }
+
+  endFrame(start: number): void {
+    this.#bytes[start] = 0;
+    this.#bytes.writeUInt32BE(this.#at - start - FRAME_PREFIX_BYTES, start + 1);
   }
 
   /**

@@ -129,6 +129,12 @@ export class Call implements HandledCall, UndecodedCall, SendingStream, Upload, 
     sender.sendMessage(this, message);
   }
 
+  writeFramed(bytes: Uint8Array): void {
+    if (this.#isOver) return;
+    invariant(this.#hasSentHeaders, 'framed messages follow another');
+    this.host.sender.sendBytes(this, bytes);
+  }
+
   end(status: number = STATUS.ok, message = ''): void {
     // The answer may wait long for its window. Meanwhile these would retain memory that no limit counts.
     this.request = NO_REQUEST;

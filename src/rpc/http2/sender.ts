@@ -62,6 +62,20 @@ export class Sender {
     this.enqueue(stream, message);
   }
 
+  /** Sends what fits in full frames at once, and keeps a copy of the rest. */
+  sendBytes(stream: SendingStream, bytes: Uint8Array): void {
+    for (let from = 0; from < bytes.length; ) {
+      const sizeBytes = Math.min(bytes.length - from, this.#roomFor(stream));
+      if (stream.unsent !== null || sizeBytes <= 0) {
+        this.enqueue(stream, new Uint8Array(bytes.subarray(from)));
+        return;
+      }
+      const at = this.#beginFrame(stream, sizeBytes);
+      this.#output.bytes.set(bytes.subarray(from, from + sizeBytes), at);
+      from += sizeBytes;
+    }
+  }
+
   enqueue(stream: SendingStream, bytes: Uint8Array): void {
     stream.unsent ??= [];
     // A part of Node's pool of buffers would keep the whole pool alive.

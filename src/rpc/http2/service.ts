@@ -46,6 +46,11 @@ export interface RequestCall<Request, Response> extends ServerCall<Response> {
   readonly requestBytes?: number;
 }
 
+export interface StreamCall<Request, Response> extends RequestCall<Request, Response> {
+  /** Follows a `write`. The bytes are whole messages, each with gRPC's prefix, and are copied. */
+  writeFramed(bytes: Uint8Array): void;
+}
+
 export interface DuplexCall<Request, Response> extends ServerCall<Response> {
   /** The client is not reading. */
   readonly isBackedUp: boolean;
@@ -53,7 +58,7 @@ export interface DuplexCall<Request, Response> extends ServerCall<Response> {
   read(take: (request: Request | null) => void): void;
 }
 
-export type HandledCall = RequestCall<object, object> & DuplexCall<object, object>;
+export type HandledCall = StreamCall<object, object> & DuplexCall<object, object>;
 
 /** A unary call before its request is decoded. */
 export interface UndecodedCall extends ServerCall<object> {

@@ -1,4 +1,5 @@
 /** The calls and telemetry streams of a RocketMQ 5 client. Requests go through their protobuf bytes to the production handlers. */
+
 import type { NodeId } from '../../../src/base/units.ts';
 import { callKeyOf } from '../../../src/broker/front/grpc/clients/held-deliveries.ts';
 import type { TelemetryReply } from '../../../src/broker/front/grpc/telemetry.ts';
@@ -6,6 +7,7 @@ import { PERMISSION } from '../../../src/protocol/grpc-v2/enums.ts';
 import type { MessageQueue, Status } from '../../../src/protocol/grpc-v2/types.ts';
 import { serviceDefinition } from '../../../src/protocol/schema.ts';
 import { signedHeaders } from '../../../src/protocol/security/signature.ts';
+import { PREFIX_BYTES } from '../../../src/rpc/http2/inbox.ts';
 import type { IncomingCall } from '../../../src/rpc/http2/service.ts';
 import type { Server } from '../world/cluster.ts';
 import { nodeAt } from '../world/names.ts';
@@ -142,6 +144,13 @@ export class GrpcWire {
         getDeadline: () => node.clock.monotonicMs() + untilMs - program.nowMs,
         write: (element: object) =>
           call.cancelled || elements.push(Buffer.from(codec.responseSerializeShared(element, 0))),
+        writeFramed: (shared: Uint8Array) => {
+          for (let rest = Buffer.from(shared); rest.length > 0 && !call.cancelled; ) {
+            const end = PREFIX_BYTES + rest.readUInt32BE(1);
+            elements.push(rest.subarray(PREFIX_BYTES, end));
+            rest = rest.subarray(end);
+          }
+        },
         end: () => {
           call.onCancel = null;
           hasEnded = true;

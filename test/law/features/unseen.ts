@@ -4,6 +4,7 @@ import { AUTO_RENEW } from '../../../src/broker/common/limits/consume.ts';
 import { deliveryKeyOf, isGivenBack } from '../../../src/broker/common/receipt-handle.ts';
 import { deliveryOf, handleFor } from '../../../src/broker/group/core/messages/in-flight.ts';
 import type { ReceiveRequest } from '../../../src/protocol/requests/consume.ts';
+import { deliveriesIn } from '../../../src/protocol/requests/consume.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
 import type { HeldMessage } from '../../../src/store/state/tables/values.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
@@ -110,7 +111,7 @@ const ANSWERS_LOST_AT_FOLLOWERS: Feature = {
     const loses: (typeof nodes)[number]['loses'] = ({ request }, reply) => {
       if (isHit || stage.isCalm || request.kind !== 'receive' || !request.autoRenew) return false;
       const answer = reply.kind === 'answer' ? reply.response : null;
-      const handle = answer?.kind === 'received' ? answer.messages[0]?.handle : undefined;
+      const handle = answer?.kind === 'received' ? deliveriesIn(answer)[0]?.handle : undefined;
       const program = [...programs].find(({ clientId }) => clientId === request.clientId);
       if (handle === undefined || program === undefined) return false;
       isHit = true;

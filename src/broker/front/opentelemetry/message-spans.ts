@@ -13,6 +13,7 @@ import {
   messageIdOf,
   messageLayoutAt,
 } from '../../../protocol/message/message-record.ts';
+import { deliveredMessageOf } from '../../../protocol/message-contents.ts';
 import { traitsOf } from '../../../protocol/requests/broker-requests.ts';
 import type {
   TracedDelivery,
@@ -202,7 +203,13 @@ export class MessageSpans {
 }
 
 function* deliveriesOf(response: BrokerResponse | null) {
-  if (response?.kind === 'received') yield* response.messages;
+  if (response?.kind === 'received') {
+    yield* response.messages;
+    for (const each of response.stored ?? []) {
+      const message = deliveredMessageOf(decodeMessageRecord(each.record), each);
+      yield { ...message, queueOffset: each.queueOffset };
+    }
+  }
   if (response?.kind !== 'pulled') return;
   const view = viewOf(response.records);
   for (let at = 0; at < view.byteLength; at += messageLayoutAt(view, at).sizeBytes) {

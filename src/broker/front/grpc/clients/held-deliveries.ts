@@ -73,7 +73,10 @@ export class HeldDeliveries {
   }
 
   /** Beyond the user's share, the messages are not renewed. */
-  hold(poll: AnsweredPoll, messages: readonly DeliveredMessage[]): void {
+  hold(
+    poll: AnsweredPoll,
+    messages: readonly Pick<DeliveredMessage, 'handle' | 'invisibleMs'>[],
+  ): void {
     if (this.#shares.take(poll.holder, messages.length) !== null) return;
     const handles = messages.map(({ handle }) => handle);
     const leftMs = messages.reduce((ms, each) => Math.min(ms, each.invisibleMs), Infinity);

@@ -12,19 +12,16 @@ import type {
   MessageQueue,
   PullMessageRequest,
   QueryOffsetRequest,
-  Resource,
   Status,
   UpdateOffsetRequest,
-  WireMessage,
 } from '../../../../protocol/grpc-v2/types.ts';
 import { decodeMessageRecords } from '../../../../protocol/message/message-record.ts';
 import { deliveredMessageOf } from '../../../../protocol/message-contents.ts';
-import type { RequestCall } from '../../../../rpc/http2/service.ts';
+import type { StreamCall } from '../../../../rpc/http2/service.ts';
 import {
   type AnswerTo,
   ask,
   type CallContext,
-  type DeliveredMessage,
   type PullOutcome,
   type PullRequest,
 } from '../../../common/broker-api.ts';
@@ -33,7 +30,7 @@ import { fencedSaveRefusal } from '../../fenced-save.ts';
 import { confirmedStart, owedOffset } from '../../latest-start-offset.ts';
 import { pollBudget, remainingMs } from '../budgets.ts';
 import { type Caller, callerOf } from '../caller.ts';
-import { toWireMessage } from '../delivery.ts';
+import { framedMessages } from '../delivery.ts';
 import type { Environment } from '../environment.ts';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../limits.ts';
 import { storageName } from '../resource-names.ts';
@@ -42,13 +39,10 @@ import { admitted, serve, type UnaryResponse } from '../unary.ts';
 import { messageFilterOf } from './receiving.ts';
 import { readablePulled } from './unreadable.ts';
 
-/** Content of one element of the stream: exactly one field. */
-type PullMessageResponse =
-  | { readonly status: Status }
-  | { readonly message: WireMessage }
-  | { readonly nextOffset: number };
+/** The elements of the stream before and after its messages. */
+type PullMessageResponse = { readonly status: Status } | { readonly nextOffset: number };
 
-type PullCall = RequestCall<PullMessageRequest, PullMessageResponse>;
+type PullCall = StreamCall<PullMessageRequest, PullMessageResponse>;
 
 interface OffsetResponse extends UnaryResponse {
   readonly offset: number;
@@ -78,26 +72,27 @@ async function answerPull(environment: Environment, call: PullCall): Promise<voi
   const abort = new AbortController();
   call.onCancel = () => abort.abort();
   const forget = environment.closing.onClose(() => abort.abort());
-  let rest: readonly PullMessageResponse[] = [];
+  let writeRest = () => {};
   const { status } = await serve(environment, 'PullMessage', call, async () => {
     const caller = callerOf(call);
     const own = await admitted(environment, 'PullMessage', call);
     const pulled = await pull(own, call, caller, abort.signal);
-    const topic = call.request.messageQueue?.topic ?? null;
+    const consumer = { caller, subscribed: call.request.messageQueue?.topic ?? null };
     const stored = decodeMessageRecords(pulled.records);
     // Pulled messages are not acknowledged individually, so they have no receipt handle.
     const fitting = (await environment.bodies.fit(stored, 'grpc')).map((each) =>
       deliveredMessageOf(each, { attempt: each.reconsumeTimes + 1, handle: '', invisibleMs: 0 }),
     );
-    const readable = await readablePulled(environment, { caller, subscribed: topic }, fitting);
-    rest = [
-      ...readable.map((each) => ({ message: pulledMessageOf(each, topic, caller.namespace) })),
-      { nextOffset: stored[readable.length]?.queueOffset ?? pulled.nextOffset },
-    ];
+    const readable = await readablePulled(environment, consumer, fitting);
+    writeRest = () => {
+      call.writeFramed(framedMessages(readable, consumer));
+      call.write({ nextOffset: stored[readable.length]?.queueOffset ?? pulled.nextOffset });
+    };
     return { status: STATUS_OF[pulled.outcome] };
   });
   forget();
-  for (const element of [{ status }, ...rest]) call.write(element);
+  call.write({ status });
+  writeRest();
   call.end();
 }
 
@@ -125,16 +120,6 @@ function pull(
     waitMs,
   };
   return ask(gateway, pulling, { deadlineAtMonotonicMs: clock.monotonicMs() + totalMs, signal });
-}
-
-function pulledMessageOf(
-  pulled: DeliveredMessage,
-  topic: Resource | null,
-  namespace: string,
-): WireMessage {
-  const message = toWireMessage(pulled, topic, namespace);
-  const systemProperties = { ...message.systemProperties, receiptHandle: null };
-  return { ...message, systemProperties } as WireMessage;
 }
 
 export async function updateOffset(

@@ -14,10 +14,10 @@ import type {
   FilterExpression,
   ReceiveMessageRequest,
   Status,
-  WireMessage,
   WireTime,
 } from '../../../../protocol/grpc-v2/types.ts';
-import type { RequestCall } from '../../../../rpc/http2/service.ts';
+import { deliveriesIn, type StoredDelivery } from '../../../../protocol/requests/consume.ts';
+import type { StreamCall } from '../../../../rpc/http2/service.ts';
 import {
   ask,
   type DeliveredMessage,
@@ -33,7 +33,7 @@ import { type PollBudget, pollBudget, remainingMs } from '../budgets.ts';
 import { type Caller, callerOf } from '../caller.ts';
 import { AnswerPath } from '../clients/answer-path.ts';
 import { callKeyOf } from '../clients/held-deliveries.ts';
-import { toWireMessage } from '../delivery.ts';
+import { framedMessages } from '../delivery.ts';
 import type { Environment } from '../environment.ts';
 import { REQUEST_TIMEOUT_MS_DEFAULT } from '../limits.ts';
 import { storageName } from '../resource-names.ts';
@@ -43,13 +43,14 @@ import { FailedPolls } from './failed-polls.ts';
 import { TopicRotation } from './topic-rotation.ts';
 import { readableMessages } from './unreadable.ts';
 
-/** Content of one element of the stream: exactly one field. */
+/** The elements of the stream before and after its messages. */
 export type ReceiveMessageResponse =
   | { readonly status: Status }
-  | { readonly message: WireMessage }
   | { readonly deliveryTimestamp: WireTime };
 
-export type ReceiveCall = RequestCall<ReceiveMessageRequest, ReceiveMessageResponse>;
+export type ReceiveCall = StreamCall<ReceiveMessageRequest, ReceiveMessageResponse>;
+
+type Deliveries = readonly (DeliveredMessage | StoredDelivery)[];
 
 export function receiveMessage(environment: Environment): (call: ReceiveCall) => void {
   const memory = { failedPolls: new FailedPolls(), rotation: new TopicRotation() };
@@ -80,10 +81,8 @@ async function answerPoll(
   if (first !== undefined) {
     if (call.request.autoRenew) hold(own, call, messages);
     else watchClient(own, callerOf(call), first.handle);
-    const { namespace, software } = callerOf(call);
-    const topic = call.request.messageQueue?.topic ?? null;
-    for (const message of messages)
-      call.write({ message: toWireMessage(message, topic, namespace, software) });
+    const subscribed = call.request.messageQueue?.topic ?? null;
+    call.writeFramed(framedMessages(messages, { caller: callerOf(call), subscribed }));
   }
   call.write({ deliveryTimestamp: msToWireTime(environment.clock.wallMs()) });
   call.end();
@@ -96,7 +95,7 @@ interface Polling {
 }
 
 interface PollResult extends UnaryResponse {
-  readonly messages: readonly DeliveredMessage[];
+  readonly messages: Deliveries;
   /** Names the caller, if the poll has passed the gate. */
   readonly own: Environment;
 }
@@ -106,7 +105,7 @@ async function poll(
   call: ReceiveCall,
   polling: Polling,
 ): Promise<PollResult> {
-  let messages: readonly DeliveredMessage[] = [];
+  let messages: Deliveries = [];
   let own = environment;
   const { status } = await serve(environment, 'ReceiveMessage', call, async () => {
     const caller = callerOf(call);
@@ -124,7 +123,7 @@ async function receiveAsGuest(
   call: ReceiveCall,
   caller: Caller,
   { failedPolls, signal, rotation }: Polling,
-): Promise<readonly DeliveredMessage[]> {
+): Promise<Deliveries> {
   const { clock, connections, gateway, clientDrain, held } = environment;
   if (call.request.autoRenew) held.onPoll(laneOf(call), connections.signalOf(caller.peer));
   const end = clientDrain.begin(caller.clientId);
@@ -144,17 +143,15 @@ async function receiveAsGuest(
       ask(gateway, asked, { deadlineAtMonotonicMs, signal }),
     );
     const subscribed = call.request.messageQueue?.topic ?? null;
-    const messages = await readableMessages(
-      environment,
-      { caller, request, subscribed },
-      response.messages,
-    );
+    const messages =
+      response.stored ??
+      (await readableMessages(environment, { caller, request, subscribed }, response.messages));
     rotation.onAnswer(caller.clientId, topicCount, messages.length === 0);
     clientDrain.handedOut(caller.clientId, messages.length);
     return messages;
   } catch (error) {
     if (error instanceof WithheldAnswer && error.answer.kind === 'received')
-      giveBack(environment, call, error.answer.messages);
+      giveBack(environment, call, deliveriesIn(error.answer));
     throw error;
   } finally {
     end();
@@ -197,6 +194,7 @@ function toReceiveRequest(
     clientId: caller.clientId,
     attemptId: request.attemptId ?? '',
     ...(request.isForOneGroup && { isForOneGroup: true }),
+    readsRecords: true,
   };
 }
 
@@ -245,11 +243,7 @@ function holderIn({ principal }: Environment, peer: string): Holder {
   return holderOf(principal ?? null, peer);
 }
 
-function hold(
-  environment: Environment,
-  call: ReceiveCall,
-  messages: readonly DeliveredMessage[],
-): void {
+function hold(environment: Environment, call: ReceiveCall, messages: Deliveries): void {
   const { clientId, namespace } = callerOf(call);
   const group = storageName(call.request.group, namespace);
   const topic = storageName(call.request.messageQueue?.topic ?? null, namespace);
@@ -272,11 +266,7 @@ function watchClient(environment: Environment, caller: Caller, handle: string): 
 }
 
 /** Releases messages that the client will never get. That uses up none of their attempts. */
-function giveBack(
-  environment: Environment,
-  call: ReceiveCall,
-  messages: readonly DeliveredMessage[],
-): void {
+function giveBack(environment: Environment, call: ReceiveCall, messages: Deliveries): void {
   if (messages.length === 0) return;
   const { namespace } = callerOf(call);
   const group = storageName(call.request.group, namespace);

@@ -2,22 +2,17 @@
  * A consumer gets each body in a form that its client reads. Otherwise the message becomes a dead letter at once: it then
  * holds up no other, and several clients would hand their application the compressed bytes, or none, without an error.
  */
-import type { Resource } from '../../../../protocol/grpc-v2/types.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../../common/broker-api.ts';
 import { deadLetterTopicOf } from '../../../common/names.ts';
 import { holderOf } from '../../access/holder.ts';
 import type { Caller } from '../caller.ts';
-import { toWireMessage } from '../delivery.ts';
+import { type Consumer, toWireMessage } from '../delivery.ts';
 import type { Environment } from '../environment.ts';
 import { expandsItself, isTooLargeFor, mayBeTooLarge } from '../read-limit.ts';
 import { CODE, StatusError } from '../status-codes.ts';
 
-interface Consumer {
-  readonly caller: Caller;
-  readonly subscribed: Resource | null;
-}
-
 interface AnsweredPoll extends Consumer {
+  readonly caller: Caller;
   readonly request: ReceiveRequest;
 }
 
@@ -44,16 +39,12 @@ export async function readableMessages(
   poll: AnsweredPoll,
   messages: readonly DeliveredMessage[],
 ): Promise<readonly DeliveredMessage[]> {
-  const readable: DeliveredMessage[] = [];
-  let refusal: StatusError | null = null;
-  for (const message of messages) {
-    const isUsual = message.bodyEncoding !== 'gzip' && !mayBeTooLarge(message.body);
-    const outcome = isUsual ? message : await readableForm(environment, poll, message);
-    if (typeof outcome === 'string') refusal = giveUp(environment, poll, message, outcome);
-    else readable.push(outcome);
-  }
-  if (refusal !== null && readable.length === 0) throw refusal;
-  return readable;
+  const forms = await readableForms(environment, poll, messages);
+  const refusals = forms.flatMap(
+    (form, at) => (typeof form === 'string' ? giveUp(environment, poll, messages[at]!, form) : []), // one for each
+  );
+  if (refusals.length > 0 && refusals.length === forms.length) throw refusals.at(-1);
+  return forms.filter((form) => typeof form !== 'string');
 }
 
 /**
@@ -66,34 +57,35 @@ export async function readablePulled(
   consumer: Consumer,
   messages: readonly DeliveredMessage[],
 ): Promise<readonly DeliveredMessage[]> {
-  const readable: DeliveredMessage[] = [];
-  for (const message of messages) {
-    const form = await readableForm(environment, consumer, message);
-    if (typeof form !== 'string') readable.push(form);
-    else if (readable.length > 0) break;
-    else {
-      const { advice, code, what } = FLAWS[form];
-      const skip = `To skip it, pull from offset ${message.queueOffset + 1}.`;
-      throw new StatusError(code, `Message ${message.messageId} ${what}.${advice} ${skip}`);
-    }
+  const forms = await readableForms(environment, consumer, messages);
+  const [[first], [message]] = [forms, messages];
+  if (typeof first === 'string' && message !== undefined) {
+    const { advice, code, what } = FLAWS[first];
+    const skip = `To skip it, pull from offset ${message.queueOffset + 1}.`;
+    throw new StatusError(code, `Message ${message.messageId} ${what}.${advice} ${skip}`);
   }
-  return readable;
+  const end = forms.findIndex((form) => typeof form === 'string');
+  return forms.slice(0, end < 0 ? forms.length : end).filter((form) => typeof form !== 'string');
 }
 
-async function readableForm(
-  environment: Environment,
+async function readableForms(
+  { bodies }: Environment,
   consumer: Consumer,
-  message: DeliveredMessage,
-): Promise<DeliveredMessage | Flaw> {
-  const isPlain = message.bodyEncoding !== 'gzip';
-  const form = isPlain ? message : await formOf(environment, consumer.caller, message);
-  return typeof form === 'string' || fits(consumer, form) ? form : 'tooLarge';
+  messages: readonly DeliveredMessage[],
+): Promise<readonly (DeliveredMessage | Flaw)[]> {
+  const forms: (DeliveredMessage | Flaw)[] = [];
+  for (const message of messages) {
+    const isPlain = message.bodyEncoding !== 'gzip';
+    const form = isPlain ? message : await formOf(bodies, consumer.caller, message);
+    forms.push(typeof form === 'string' || fits(consumer, form) ? form : 'tooLarge');
+  }
+  return forms;
 }
 
 /** The leader leaves a body compressed only if it is large, or cannot be expanded. */
 async function formOf(
-  { bodies }: Environment,
-  { software }: Caller,
+  bodies: Environment['bodies'],
+  { software }: Consumer['caller'],
   message: DeliveredMessage,
 ): Promise<DeliveredMessage | Flaw> {
   const { plain, isNextDamaged } = await bodies.verify([message.body]);

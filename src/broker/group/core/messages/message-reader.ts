@@ -1,11 +1,14 @@
 /** Reads the message that an entry of a consume queue points to. */
 
 import { assert } from '../../../../base/assert.ts';
-import { viewOf } from '../../../../base/bytes.ts';
+import { u32At, u64At, viewOf } from '../../../../base/bytes.ts';
 import type { PhysicalOffset } from '../../../../base/units.ts';
 import {
   decodeMessageRecord,
+  PHYSICAL_OFFSET_AT,
   type StoredMessage,
+  SYS_FLAG,
+  SYS_FLAG_AT,
   TOTAL_SIZE_AT,
 } from '../../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../../replica/replica.ts';
@@ -44,13 +47,19 @@ export async function readMessages(
   return records.map((bytes, at) => (bytes === null ? null : messageOf(bytes, units[at]!))); // one for each
 }
 
-function messageOf(bytes: Uint8Array, unit: QueueUnit): StoredMessage {
+export function messageOf(bytes: Uint8Array, unit: QueueUnit): StoredMessage {
   const message = decodeMessageRecord(bytes);
   assert(message.physicalOffset === unit.physicalOffset, 'the record knows its place', () => ({
     unit,
     found: message.physicalOffset,
   }));
   return message;
+}
+
+/** Whether the record can go to a consumer as it is: it is for all consumer groups, and its body is not compressed. */
+export function isPlainRecord(record: Uint8Array, unit: QueueUnit): boolean {
+  assert(u64At(record, PHYSICAL_OFFSET_AT) === unit.physicalOffset, 'the record knows its place');
+  return (u32At(record, SYS_FLAG_AT) & (SYS_FLAG.addressed | SYS_FLAG.bodyCompressed)) === 0;
 }
 
 /**
@@ -155,24 +164,27 @@ export async function readRecordsUnlessGone(
   units: readonly Place[],
 ): Promise<readonly (Uint8Array | null)[]> {
   const runs: { readonly physicalOffset: PhysicalOffset; sizeBytes: number }[] = [];
-  const places = units.map((unit) => ({ unit, runNumber: 0, from: 0, to: 0 }));
-  // A poll takes the messages of its queues in turn, which is not their order in the log.
-  for (const place of places.toSorted((a, b) => a.unit.physicalOffset - b.unit.physicalOffset)) {
-    const { physicalOffset, sizeBytes } = place.unit;
-    let run = runs.at(-1);
-    if (run === undefined || run.physicalOffset + run.sizeBytes !== physicalOffset) {
-      run = { physicalOffset, sizeBytes: 0 };
-      runs.push(run);
-    }
-    place.runNumber = runs.length - 1;
-    place.from = run.sizeBytes;
-    run.sizeBytes += sizeBytes;
-    place.to = run.sizeBytes;
+  const runNumbers = new Array<number>(units.length);
+  // A poll takes the messages of its queues in turn, which is not their order in the log. All indexes are in range.
+  const inLogOrder = units
+    .map((_, at) => at)
+    .sort((a, b) => (units[a]!.physicalOffset < units[b]!.physicalOffset ? -1 : 1));
+  for (const at of inLogOrder) {
+    const { physicalOffset, sizeBytes } = units[at]!;
+    const run = runs.at(-1);
+    if (run !== undefined && run.physicalOffset + run.sizeBytes === physicalOffset)
+      run.sizeBytes += sizeBytes;
+    else runs.push({ physicalOffset, sizeBytes });
+    runNumbers[at] = runs.length - 1;
   }
   const read = await Promise.all(runs.map((run) => readRecordUnlessGone(source.log, run)));
-  const records = places.map(
-    ({ runNumber, from, to }) => read[runNumber]?.subarray(from, to) ?? null,
-  );
+  const records = units.map(({ physicalOffset, sizeBytes }, at) => {
+    const bytes = read[runNumbers[at]!] ?? null;
+    const from = physicalOffset - runs[runNumbers[at]!]!.physicalOffset;
+    return bytes === null || bytes.length === sizeBytes
+      ? bytes
+      : bytes.subarray(from, from + sizeBytes);
+  });
   if (!read.includes(null)) return records;
   return Promise.all(units.map((unit, at) => records[at] ?? readQueued(source, unit)));
 }

@@ -61,7 +61,11 @@ export interface DeliveryPlan {
 
 type PassedOn = Partial<Record<'left' | 'unwanted', { readonly queueOffset: QueueOffset }[]>>;
 
-const FIRST = { attempt: 1, again: null } as const;
+/** The next new message that a queue can give. */
+interface Head {
+  readonly view: QueueView;
+  unit: QueueUnit;
+}
 
 /** No opening lists it, so it waits only where all message groups do. */
 const ANY_KEY = -1;
@@ -287,19 +291,22 @@ class Planner {
   }
 
   #takeNew(): void {
-    const heads = new Map<QueueView, QueueUnit>();
-    for (const view of this.#views) this.#findHead(view, heads);
-    for (;;) {
-      const view = oldest(heads);
-      if (view === null) return;
-      const unit = heads.get(view)!; // oldest() gives a key of the map
-      const { queueId, nextOffset } = view;
-      if (!this.#pick(view, { queueId, queueOffset: nextOffset, unit, ...FIRST, isNew: true }))
+    const heads: Head[] = [];
+    for (const view of this.#views) {
+      const unit = this.#findHead(view);
+      if (unit !== null) heads.push({ view, unit });
+    }
+    while (heads.length > 0) {
+      const head = oldestMovedLast(heads);
+      const { view, unit } = head;
+      const { queueId, nextOffset: queueOffset } = view;
+      if (!this.#pick(view, { queueId, queueOffset, unit, attempt: 1, again: null, isNew: true }))
         return;
       view.order.take(unit.orderKey);
       this.#advance(view);
-      heads.delete(view);
-      this.#findHead(view, heads);
+      const next = this.#findHead(view);
+      if (next === null) heads.pop();
+      else head.unit = next;
     }
   }
 
@@ -348,7 +355,7 @@ class Planner {
     const { orderKey, firstOffset: queueOffset } = waiting;
     const unit = this.#unit(view, queueOffset);
     if (unit !== null && this.#mayMatch(unit) === true) {
-      if (!this.#pick(view, { queueId, queueOffset, unit, ...FIRST })) return false;
+      if (!this.#pick(view, { queueId, queueOffset, unit, attempt: 1, again: null })) return false;
       order.take(orderKey);
     }
     order.leaveFirst(waiting);
@@ -357,8 +364,8 @@ class Planner {
   }
 
   /** Moves the view to the next message that may match. */
-  #findHead(view: QueueView, heads: Map<QueueView, QueueUnit>): void {
-    if (this.#isBlocked(view, view.due.length)) return;
+  #findHead(view: QueueView): QueueUnit | null {
+    if (this.#isBlocked(view, view.due.length)) return null;
     while (view.nextOffset < view.end && this.#scansLeft > 0) {
       this.#scansLeft--;
       const unit = this.#unit(view, view.nextOffset);
@@ -369,7 +376,7 @@ class Planner {
         continue;
       }
       const isGated = this.#waitsForSpan(view, view.nextOffset, ANY_KEY);
-      if (isGated && isOrdered(unit, this.#options.isInQueueOrder)) return;
+      if (isGated && isOrdered(unit, this.#options.isInQueueOrder)) return null;
       if (this.#hasToWait(view, unit)) {
         this.#hold(view, unit.orderKey);
         continue;
@@ -377,19 +384,17 @@ class Planner {
       const mayMatch = this.#mayMatch(unit);
       if (mayMatch === null) {
         this.#lookAhead(view);
-        return;
+        return null;
       }
-      if (mayMatch) {
-        heads.set(view, unit);
-        return;
-      }
+      if (mayMatch) return unit;
       if (this.#isClaimed(view, view.nextOffset, unit)) {
         if (this.#leave(view, unit)) continue;
-        return;
+        return null;
       }
-      if (this.#stopsAt(view, unit)) return;
+      if (this.#stopsAt(view, unit)) return null;
       this.#advance(view);
     }
+    return null;
   }
 
   /** Requests the messages after an unread one too, since they will be needed soon. */
@@ -468,14 +473,14 @@ class Planner {
   }
 }
 
-/** Picks the first in rotation order among equally old heads: a Map keeps the order of insertion. */
-function oldest(heads: ReadonlyMap<QueueView, QueueUnit>): QueueView | null {
-  let found: QueueView | null = null;
-  let foundMs = Infinity;
-  for (const [view, { storeTimestampMs }] of heads) {
-    if (storeTimestampMs >= foundMs) continue;
-    found = view;
-    foundMs = storeTimestampMs;
-  }
-  return found;
+/** Takes the first among equally old heads. Its move to the end lets the others have their turn. */
+function oldestMovedLast(heads: Head[]): Head {
+  // The list is not empty, and all indexes are below its length.
+  let found = 0;
+  for (let at = 1; at < heads.length; at++)
+    if (heads[at]!.unit.storeTimestampMs < heads[found]!.unit.storeTimestampMs) found = at;
+  const head = heads[found]!;
+  for (let at = found + 1; at < heads.length; at++) heads[at - 1] = heads[at]!;
+  heads[heads.length - 1] = head;
+  return head;
 }

@@ -55,10 +55,10 @@ export class LostAnswers {
   }
 
   /** Records the deliveries with which the poll is about to be answered. */
-  given(request: ReceiveRequest, deliveries: readonly DeliveryName[]): void {
+  given(request: ReceiveRequest, names: () => readonly DeliveryName[]): void {
     if (request.attemptId === '') return;
     const known = this.#attempts.get(laneOf(request));
-    known?.byName.set(nameOf(request), { deliveries, wasRepeated: false });
+    known?.byName.set(nameOf(request), { deliveries: names(), wasRepeated: false });
   }
 
   /** @returns null if the client names the attempt for the first time, or none of its deliveries is left */

@@ -20,7 +20,9 @@ export interface PlannedPoll {
 
 export interface PlannedMessage {
   readonly pick: PickedMessage;
-  readonly message: StoredMessage;
+  readonly record: Uint8Array;
+  /** null: nothing needed it decoded. A plan has all its messages decoded or none. */
+  readonly message: StoredMessage | null;
   readonly deliveryId: string;
 }
 

@@ -9,6 +9,7 @@
 import type { QueueOffset } from '../../../../base/units.ts';
 import type { Clock, Timer } from '../../../../io/clock.ts';
 import type { StoredMessage } from '../../../../protocol/message/message-record.ts';
+import type { StoredDelivery } from '../../../../protocol/requests/consume.ts';
 import type { AnswerTo, DeliveredMessage, ReceiveRequest } from '../../../common/broker-api.ts';
 import { AUTO_RENEW } from '../../../common/limits/consume.ts';
 import type { Reader } from '../../../common/readable-bodies.ts';
@@ -157,6 +158,10 @@ export class Poll {
   deliver(messages: readonly DeliveredMessage[]): void {
     const stopped = this.#isStopped && { isStopped: true };
     this.#end(() => this.#options.resolve({ kind: 'received', messages, ...stopped }));
+  }
+
+  deliverStored(stored: readonly StoredDelivery[]): void {
+    this.#end(() => this.#options.resolve({ kind: 'received', messages: [], stored }));
   }
 
   fail(error: unknown): void {

@@ -367,11 +367,13 @@ export class PopDispatcher {
 
   #lockRedeliveries(planned: readonly PlannedPoll[]): ReleaseLock[] {
     const releases: ReleaseLock[] = [];
-    for (const { queueId, queueOffset, again } of planned.flatMap(({ plan }) => plan.picks)) {
-      if (again === null) continue;
-      const release = this.#context.locks.tryLock(this.#keyOf(queueId, queueOffset));
-      assert(release !== null, 'the survey leaves locked messages out');
-      releases.push(release);
+    for (const { plan } of planned) {
+      for (const { queueId, queueOffset, again } of plan.picks) {
+        if (again === null) continue;
+        const release = this.#context.locks.tryLock(this.#keyOf(queueId, queueOffset));
+        assert(release !== null, 'the survey leaves locked messages out');
+        releases.push(release);
+      }
     }
     return releases;
   }

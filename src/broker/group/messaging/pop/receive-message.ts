@@ -7,6 +7,7 @@
 import { crc32 } from '../../../../base/crc32.ts';
 import { LruCache } from '../../../../base/lru-cache.ts';
 import type { Term } from '../../../../base/units.ts';
+import { deliveriesIn } from '../../../../protocol/requests/consume.ts';
 import { incarnationOf } from '../../../../raft/incarnation.ts';
 import type { TopicConfig } from '../../../../store/state/derived-state.ts';
 import { TRAIT } from '../../../../store/state/features/consumers/readers.ts';
@@ -123,7 +124,7 @@ export class ReceiveMessage {
         const polling = this.#poll(request, context, { matcher, skipEnd, isOwn: false });
         const received = await polling.finally(this.pollers.begin(request));
         // The poll is refused only after its wait: some clients poll again 20 ms after an error.
-        if (received.messages.length === 0) metadata.requireNotPaused(request.group);
+        if (deliveriesIn(received).length === 0) metadata.requireNotPaused(request.group);
         return received;
       }
       const earlier = await this.#lostAnswers.repeat(request, matcher, attempt, context);

@@ -1,8 +1,10 @@
 /** The second half of a dispatcher's round: reads the planned messages, proposes their deliveries, and answers the polls. */
 
 import { assert } from '../../../../base/assert.ts';
-import type { Term } from '../../../../base/units.ts';
+import { QueueOffset, type Term } from '../../../../base/units.ts';
 import { addresseeOf } from '../../../../protocol/message/addressee.ts';
+import type { StoredDelivery } from '../../../../protocol/requests/consume.ts';
+import type { ShownQueue } from '../../../../store/state/features/forks/shown-queue.ts';
 import { isLeft } from '../../../../store/state/tables/consumers/deliveries.ts';
 import type { DeliveredMessage } from '../../../common/broker-api.ts';
 import { EXPANDING } from '../../../common/limits/messages.ts';
@@ -11,7 +13,11 @@ import type { GroupContext } from '../../core/context.ts';
 import { commandRecord, type EncodedRecord } from '../../core/leader/proposer.ts';
 import type { DeliveryName } from '../../core/messages/in-flight.ts';
 import { handleOf } from '../../core/messages/in-flight.ts';
-import { readMessages } from '../../core/messages/message-reader.ts';
+import {
+  isPlainRecord,
+  messageOf,
+  readRecordsUnlessGone,
+} from '../../core/messages/message-reader.ts';
 import { polledMessageOf } from '../../core/messages/shown-message.ts';
 import { passesGate } from './gate-rules.ts';
 import type { LostAnswers } from './lost-answers.ts';
@@ -67,7 +73,7 @@ export class RoundDelivery {
     for (const each of all) {
       each.messages = await this.#read(term, each);
       const reader = readerOf(each.poll.request);
-      const hasForeign = each.messages.some(({ message }) => isForeign(message, reader));
+      const hasForeign = each.messages.some(({ message }) => message && isForeign(message, reader));
       if (hasForeign && !(await this.#expand(each))) break;
       each.queues = queuesOf(each);
       planned.push(each);
@@ -109,13 +115,20 @@ export class RoundDelivery {
 
   /** Drops planned messages whose tag matched only by its hash, or that retention has removed. */
   async #read(term: Term, { poll, plan }: PlannedPoll): Promise<readonly PlannedMessage[]> {
+    const { matcher, request } = poll;
     const messages: PlannedMessage[] = [];
     const units = plan.picks.map(({ unit }) => unit);
-    const stored = await readMessages(this.#context.replica, units);
+    const records = await readRecordsUnlessGone(this.#context.replica, units);
+    const isUndecoded =
+      request.readsRecords === true &&
+      plan.sizeBytes <= EXPANDING.grpcBodySizeBytesMax &&
+      records.every((record, at) => record === null || isPlainRecord(record, units[at]!)); // one for each
     const ids: string[][] = [];
-    for (const [at, pick] of plan.picks.entries()) {
-      const message = stored[at] ?? null;
-      if (message === null || !poll.matcher.matches(message)) {
+    for (let at = 0; at < records.length; at++) {
+      const [pick, record = null] = [plan.picks[at]!, records[at]]; // one for each
+      const isRead = record !== null && !(isUndecoded && matcher.takesAll);
+      const message = isRead ? messageOf(record, pick.unit) : null;
+      if (record === null || (message !== null && !matcher.matches(message))) {
         // A new message counts as consumed; a redelivery is left for other polls.
         if (pick.again !== null) poll.passOver(pick.queueId, pick.queueOffset);
         continue;
@@ -125,11 +138,11 @@ export class RoundDelivery {
       const idsByQueue = ids[crashCount];
       const deliveryId =
         idsByQueue[pick.queueId] ??
-        this.#options.nextDeliveryId(term, poll.request.isClassic === true, crashCount);
+        this.#options.nextDeliveryId(term, request.isClassic === true, crashCount);
       idsByQueue[pick.queueId] = deliveryId;
-      const isRetry = pick.again === null && addresseeOf(message) !== null;
+      const isRetry = pick.again === null && message !== null && addresseeOf(message) !== null;
       const counted = isRetry ? { ...pick, attempt: message.reconsumeTimes + 1 } : pick;
-      messages.push({ pick: counted, message, deliveryId });
+      messages.push({ pick: counted, record, message: isUndecoded ? null : message, deliveryId });
     }
     return messages;
   }
@@ -137,7 +150,7 @@ export class RoundDelivery {
   /** @returns false if the messages do not fit in one answer: the poll needs a smaller plan */
   async #expand(each: PlannedPoll): Promise<boolean> {
     const { messages, plan, poll } = each;
-    const stored = messages.map(({ message }) => message);
+    const stored = messages.map(({ message }) => message!); // one is compressed, so all are decoded
     const fitting =
       poll.expandedBefore(stored) ??
       (await this.#context.bodies.fit(stored, readerOf(poll.request)));
@@ -179,10 +192,7 @@ export class RoundDelivery {
       );
       return;
     }
-    this.#options.lostAnswers.given(
-      poll.request,
-      given.map((each) => this.#nameOf(each)),
-    );
+    this.#options.lostAnswers.given(poll.request, () => given.map((each) => this.#nameOf(each)));
     const { clock, counters } = this.#context;
     const { group, lane, topic, trials } = this.#options;
     const { clientId } = poll.request;
@@ -196,7 +206,23 @@ export class RoundDelivery {
     counters.redelivered += given.filter(
       ({ pick: { again } }) => again !== null && !isLeft(again.expired),
     ).length;
-    latest.deliver(given.map((each) => this.#delivered(poll, each)));
+    // The repeated poll may have come through another port.
+    if (given[0]?.message === null && latest.request.readsRecords === true)
+      latest.deliverStored(this.#stored(poll, given));
+    else latest.deliver(given.map((each) => this.#delivered(poll, each)));
+  }
+
+  #stored(poll: Poll, given: readonly PlannedMessage[]): readonly StoredDelivery[] {
+    const { state } = this.#context;
+    const invisibleMs = invisibleMsOf(poll.request);
+    const queues: ShownQueue[] = [];
+    return given.map((each) => {
+      const { attempt, queueId } = each.pick;
+      queues[queueId] ??= state.shownQueue(this.#options.topic, queueId);
+      const queueOffset = QueueOffset(queues[queueId].shown(each.pick.queueOffset));
+      const handle = handleOf(state, this.#nameOf(each));
+      return { record: each.record, queueOffset, attempt, handle, invisibleMs };
+    });
   }
 
   #delivered(poll: Poll, each: PlannedMessage): DeliveredMessage {
@@ -206,7 +232,8 @@ export class RoundDelivery {
       handle,
       invisibleMs: invisibleMsOf(poll.request),
     };
-    return polledMessageOf(this.#context.state, each.message, delivery, poll.request);
+    const message = each.message ?? messageOf(each.record, each.pick.unit);
+    return polledMessageOf(this.#context.state, message, delivery, poll.request);
   }
 
   #nameOf({ pick, deliveryId }: PlannedMessage): DeliveryName {

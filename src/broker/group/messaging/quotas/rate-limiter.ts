@@ -9,6 +9,7 @@ import { viewOf } from '../../../../base/bytes.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import { messageLayoutAt } from '../../../../protocol/message/message-record.ts';
 import type { QuotaMeasure } from '../../../../protocol/quota.ts';
+import { deliveriesIn } from '../../../../protocol/requests/consume.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { idTermOf } from '../../../../store/state/tables/messages/index-terms.ts';
 import type {
@@ -230,15 +231,13 @@ function amountOf({ measure }: Meter, { messageCount, sizeBytes }: Volume): numb
   return measure === 'receive-bytes' ? sizeBytes : messageCount;
 }
 
-function volumeOf(messages: readonly { readonly body: Uint8Array }[]): Volume {
-  return {
-    messageCount: messages.length,
-    sizeBytes: messages.reduce((sum, { body }) => sum + body.length, 0),
-  };
-}
-
 function deliveredBy(answer: AnswerTo<Poll>): Volume {
-  if (answer.kind === 'received') return volumeOf(answer.messages);
+  if (answer.kind === 'received') {
+    const sizes = deliveriesIn(answer).map((each) =>
+      'body' in each ? each.body.length : messageLayoutAt(viewOf(each.record), 0).bodySizeBytes,
+    );
+    return { messageCount: sizes.length, sizeBytes: sizes.reduce((sum, size) => sum + size, 0) };
+  }
   const view = viewOf(answer.records);
   const volume = { messageCount: 0, sizeBytes: 0 };
   for (let at = 0; at < view.byteLength; volume.messageCount++) {
