@@ -119,6 +119,8 @@ export const LEVEL_OF = {
   unsubscribe: 7,
   /** A change that discards messages carries its confirmed plan, and a skip never moves a consumer group back (ADR-36). */
   plans: 7,
+  /** One item of a delivery or an acknowledgement stands for consecutive messages (ADR-41). */
+  deliveryRanges: 7,
   /** The filters of a consumer group's members are recorded, and none skips a message that another wants (ADR-37). */
   memberFilters: 7,
   /** Messages for several topics are stored wholly or not at all (ADR-42). */

@@ -15,6 +15,7 @@ import { ANY_QUEUE } from '../../src/protocol/message-draft.ts';
 import type { CommittedEntry, RecordResult } from '../../src/store/state/derived-state.ts';
 import type { Command } from '../../src/store/state/features/commands.ts';
 import { recordsOf } from '../../src/store/state/features/records.ts';
+import { covers } from '../../src/store/state/tables/consumers/formats.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
 import type { MemoryReplica } from '../broker/memory-replica.ts';
 import { codecOfFlags, tokenOf } from './clients/bodies.ts';
@@ -317,7 +318,7 @@ export class Witness {
       for (const { copy, localOffset, removedIndex, topic } of this.#watched.get(brokerGroup)!) {
         if (topic !== command.topic || removedIndex !== Infinity) continue;
         const chosen = command.queues.find(({ queueId }) => queueId === copy.queueId)?.deliveries;
-        if (chosen?.some(({ queueOffset }) => queueOffset === localOffset))
+        if (chosen?.some((each) => covers(each, localOffset)))
           copy.handOuts.push({ group: command.group, atMs });
       }
     }

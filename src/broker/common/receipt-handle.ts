@@ -27,6 +27,10 @@ const TEXTS_AT = 13; // three times: length u8, UTF-8
 const CRC_SIZE_BYTES = 4; // u32 over everything before it
 const ENCODED_LENGTH_MAX = 1024;
 const TEXT_SIZE_BYTES_MAX = 0xff;
+const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
+const DIGITS = Int8Array.from({ length: 128 }, (_, at) =>
+  ALPHABET.indexOf(String.fromCharCode(at)),
+);
 
 const encoded = new ByteBuilder();
 const decoded = Buffer.alloc(ENCODED_LENGTH_MAX);
@@ -49,9 +53,7 @@ export function encodeReceiptHandle(handle: ReceiptHandle): string {
 /** @returns null for anything that `encodeReceiptHandle` did not make. */
 export function decodeReceiptHandle(text: string): ReceiptHandle | null {
   if (text.length > ENCODED_LENGTH_MAX) return null;
-  const sizeBytes = decoded.write(text, 'base64url');
-  // Node skips invalid characters.
-  if (decoded.toString('base64url', 0, sizeBytes) !== text) return null;
+  const sizeBytes = decodeBase64(text);
   const view = decodedView;
   const crcAt = sizeBytes - CRC_SIZE_BYTES;
   if (crcAt < TEXTS_AT || view.getUint32(crcAt) !== crc32OfRange(decoded, 0, crcAt)) return null;
@@ -68,6 +70,21 @@ export function decodeReceiptHandle(text: string): ReceiptHandle | null {
     queueOffset: QueueOffset(queueOffset),
     deliveryId: textIn(decoded, deliveryIdAt + 1, crcAt),
   };
+}
+
+/** Node's own decoder skips invalid characters. @returns the size in `decoded`; 0 unless the text is canonical base64url */
+function decodeBase64(text: string): number {
+  let [bits, bitCount, sizeBytes] = [0, 0, 0];
+  for (let at = 0; at < text.length; at++) {
+    const digit = DIGITS[text.charCodeAt(at)] ?? -1;
+    if (digit < 0) return 0;
+    bits = (bits << 6) | digit;
+    bitCount += 6;
+    if (bitCount < 8) continue;
+    bitCount -= 8;
+    decoded[sizeBytes++] = bits >> bitCount;
+  }
+  return bitCount < 6 && (bits & ((1 << bitCount) - 1)) === 0 ? sizeBytes : 0;
 }
 
 const ISSUER_MARK = '@';

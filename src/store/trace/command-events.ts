@@ -10,6 +10,7 @@ import { isHeld } from '../../protocol/message/message-record.ts';
 import type { Command } from '../state/features/commands.ts';
 import { PURGED, SKIPPED_BY_RESET } from '../state/features/holds/commands.ts';
 import type { DeliverCommand } from '../state/tables/consumers/formats.ts';
+import { covers } from '../state/tables/consumers/formats.ts';
 
 type Track = TraceCursor['tracks'][number];
 type Finding = Omit<TraceEvent, 'physicalOffset' | 'atMs' | 'topic'>;
@@ -98,7 +99,8 @@ export class CommandEvents {
       case 'deliver':
         return this.#aboutDelivery(copy, command);
       case 'acknowledge': {
-        if (!command.deliveries.some((delivery) => isAt(copy, delivery))) return null;
+        const ofQueue = command.deliveries.filter(({ queueId }) => queueId === copy.queueId);
+        if (!ofQueue.some((each) => covers(each, copy.queueOffset))) return null;
         const holder = this.#holder(copy, command.group);
         this.#move(copy, command.group, true, '');
         return { event: 'acknowledged', ...holder };
@@ -151,7 +153,7 @@ export class CommandEvents {
     const { group, clientId: client, invisibleUntilMs: untilMs } = command;
     const queue = command.queues.find(({ queueId }) => queueId === copy.queueId);
     if (queue === undefined) return null;
-    const attempt = queue.deliveries.find((each) => each.queueOffset === copy.queueOffset)?.attempt;
+    const attempt = queue.deliveries.find((each) => covers(each, copy.queueOffset))?.attempt;
     if (attempt !== undefined) {
       this.#move(copy, group, true, client);
       return { event: attempt === 1 ? 'delivered' : 'retried', group, client, attempt, untilMs };

@@ -7,6 +7,7 @@
  * It also asks the consume queues of derived state for every message, and for messages that the log
  * does not have.
  */
+
 import { crc32 } from '../../../src/base/crc32.ts';
 import { CorruptionError } from '../../../src/base/errors.ts';
 import { advance, LogIndex, QueueOffset } from '../../../src/base/units.ts';
@@ -18,6 +19,7 @@ import type { WalkedEntry } from '../../../src/store/offline/inspect/walk-option
 import type { Command } from '../../../src/store/state/features/commands.ts';
 import { recordsOf } from '../../../src/store/state/features/records.ts';
 import { openDerivedState } from '../../../src/store/state/open-derived-state.ts';
+import { singly } from '../../../src/store/state/tables/consumers/formats.ts';
 import type { FirstAttempts, ReplicaLog, StoredPlace } from '../history/evidence.ts';
 import { FLOOD_TOPIC } from '../nemesis/overload.ts';
 import { readBody } from '../workloads/body.ts';
@@ -120,7 +122,7 @@ function noteDeliveries(command: Command): void {
   if (command.kind !== 'deliver') return;
   const { group, topic } = command;
   for (const { queueId, deliveries } of command.queues) {
-    for (const { queueOffset } of deliveries.filter(({ attempt }) => attempt === 1)) {
+    for (const { queueOffset } of singly(deliveries).filter(({ attempt }) => attempt === 1)) {
       const name = `${group} ${topic}/${queueId}/${queueOffset}`;
       const count = (firstAttempts.get(name)?.count ?? 0) + 1;
       firstAttempts.set(name, { group, topic, queueId, queueOffset, count });

@@ -1,4 +1,5 @@
 /** Gathers consecutive entries into the blocks of one object, with their index. */
+
 import { crc32, crc32OfRange } from '../../../base/crc32.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { LruCache } from '../../../base/lru-cache.ts';
@@ -6,6 +7,7 @@ import { decodeMembership } from '../../../protocol/log/membership-codec.ts';
 import type { MessageIndexFields } from '../../../protocol/message/message-index-fields.ts';
 import { jsonOfMembership } from '../../offline/backup/backup-facts.ts';
 import type { Command } from '../../state/features/commands.ts';
+import { singly } from '../../state/tables/consumers/formats.ts';
 import {
   type Entry,
   isLink,
@@ -166,7 +168,7 @@ export class PieceBuilder implements RecordVisitor {
     if (command.kind === 'topicPurge' || command.kind === 'topicDelete')
       return [TERM.wholeTopic(topic)];
     if (command.kind === 'acknowledge')
-      return command.deliveries.map(({ queueId, queueOffset }) =>
+      return singly(command.deliveries).map(({ queueId, queueOffset }) =>
         TERM.place(topic, queueId, queueOffset),
       );
     if (command.kind === 'changeInvisible' || command.kind === 'redeliver')
@@ -174,7 +176,7 @@ export class PieceBuilder implements RecordVisitor {
     if (command.kind === 'deliver') {
       return command.queues.flatMap(({ deliveries, nextOffset, queueId }) => [
         ...this.#termsOfMove(command.group, topic, queueId, nextOffset),
-        ...deliveries.map(({ queueOffset }) => TERM.place(topic, queueId, queueOffset)),
+        ...singly(deliveries).map(({ queueOffset }) => TERM.place(topic, queueId, queueOffset)),
       ]);
     }
     return command.kind === 'offsetSave'

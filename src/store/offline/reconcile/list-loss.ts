@@ -14,6 +14,7 @@ import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../../raft/entry.ts'
 import type { Command } from '../../state/features/commands.ts';
 import { isPassedOn } from '../../state/features/holds/outbound.ts';
 import type { KvStore } from '../../state/kv/kv-store.ts';
+import { singly } from '../../state/tables/consumers/formats.ts';
 import { dumpLog } from '../inspect/dump-log.ts';
 import type { ReadDisk } from '../inspect/read-disk.ts';
 import { BranchNotes, factsOf } from './branch-notes.ts';
@@ -126,7 +127,8 @@ class Lister {
       const handOver = handOverOf(command, this.#forkOffset);
       if (handOver !== null) notes.wantRecord(handOver);
       if (command.kind === 'acknowledge') {
-        for (const each of command.deliveries) notes.want({ topic: command.topic, ...each });
+        for (const each of singly(command.deliveries))
+          notes.want({ topic: command.topic, ...each });
       }
       if (command.kind !== 'holdEnd' || command.outcome === '') continue;
       for (const hold of command.holds) {
@@ -306,7 +308,7 @@ class Lister {
     if (movesPulls(command)) notes.placeChanged(command.group);
     if (command.kind === 'acknowledge') {
       const { group, topic } = command;
-      return command.deliveries.map(({ queueId, queueOffset }) => {
+      return singly(command.deliveries).map(({ queueId, queueOffset }) => {
         const place = { topic, queueId, queueOffset };
         const [atMs, about] = [command.atMs || null, notes.facts(place)];
         return { kind: 'acknowledgement', ...entry, group, ...place, atMs, about };

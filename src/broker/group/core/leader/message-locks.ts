@@ -8,6 +8,7 @@
  */
 
 import { assert } from '../../../../base/assert.ts';
+import { OffsetMap } from '../../../../base/offset-map.ts';
 import type { PhysicalOffset } from '../../../../base/units.ts';
 
 export type ReleaseLock = () => void;
@@ -33,6 +34,8 @@ export function messageKey(
 }
 
 const NO_OFFSET = -1;
+/** Shared by all locks that nobody has waited for. */
+const NO_WAITERS: Waiters = [];
 
 function partsOf(key: LockKey): MessageKey {
   return typeof key === 'string' ? { name: key, queueOffset: NO_OFFSET } : key;
@@ -40,31 +43,51 @@ function partsOf(key: LockKey): MessageKey {
 
 export class MessageLocks {
   /** The locks that are held, by name and offset. */
-  readonly #held = new Map<string, Map<number, Waiters>>();
+  readonly #held = new Map<string, OffsetMap<Waiters>>();
+
+  /** This, `take` and `give` suit many messages at once: a lock then costs no object. */
+  tryTake(name: string, queueOffset: number): boolean {
+    let byOffset = this.#held.get(name);
+    if (byOffset === undefined) {
+      byOffset = new OffsetMap();
+      this.#held.set(name, byOffset);
+    } else if (byOffset.get(queueOffset) !== undefined) return false;
+    byOffset.set(queueOffset, NO_WAITERS);
+    return true;
+  }
+
+  /** @returns null if the lock was free */
+  take(name: string, queueOffset: number): Promise<void> | null {
+    if (this.tryTake(name, queueOffset)) return null;
+    const byOffset = this.#held.get(name)!; // the lock is held
+    if (byOffset.get(queueOffset) === NO_WAITERS) byOffset.set(queueOffset, []);
+    return new Promise<void>((resolve) => byOffset.get(queueOffset)!.push(resolve));
+  }
+
+  give(name: string, queueOffset: number): void {
+    const byOffset = this.#held.get(name);
+    const waiters = byOffset?.get(queueOffset);
+    assert(byOffset !== undefined && waiters !== undefined, 'a lock is held until it is given');
+    if (waiters.length > 0) waiters.shift()?.();
+    else if (byOffset.size > 1) byOffset.delete(queueOffset);
+    else this.#held.delete(name);
+  }
 
   tryLock(key: LockKey): ReleaseLock | null {
     const { name, queueOffset } = partsOf(key);
-    let byOffset = this.#held.get(name);
-    if (byOffset === undefined) {
-      byOffset = new Map();
-      this.#held.set(name, byOffset);
-    } else if (byOffset.has(queueOffset)) return null;
-    byOffset.set(queueOffset, []);
-    return this.#releaseOf(name, byOffset, queueOffset);
+    return this.tryTake(name, queueOffset) ? this.#releaseOf(name, queueOffset) : null;
   }
 
   isLocked(key: LockKey): boolean {
     const { name, queueOffset } = partsOf(key);
-    return this.#held.get(name)?.has(queueOffset) === true;
+    return this.#held.get(name)?.get(queueOffset) !== undefined;
   }
 
   async lock(key: LockKey): Promise<ReleaseLock> {
-    const release = this.tryLock(key);
-    if (release !== null) return release;
     const { name, queueOffset } = partsOf(key);
-    const byOffset = this.#held.get(name)!; // the lock is held
-    await new Promise<void>((resolve) => byOffset.get(queueOffset)!.push(resolve));
-    return this.#releaseOf(name, byOffset, queueOffset);
+    const taking = this.take(name, queueOffset);
+    if (taking !== null) await taking;
+    return this.#releaseOf(name, queueOffset);
   }
 
   async withLock<T>(key: LockKey, act: () => Promise<T>): Promise<T> {
@@ -82,15 +105,12 @@ export class MessageLocks {
     return first === undefined ? act() : this.withLock(first, () => this.withLocks(others, act));
   }
 
-  #releaseOf(name: string, byOffset: Map<number, Waiters>, queueOffset: number): ReleaseLock {
+  #releaseOf(name: string, queueOffset: number): ReleaseLock {
     let held = true;
     return () => {
       assert(held, 'a lock is released once');
       held = false;
-      const next = byOffset.get(queueOffset)?.shift();
-      if (next !== undefined) next();
-      else if (byOffset.size > 1) byOffset.delete(queueOffset);
-      else this.#held.delete(name);
+      this.give(name, queueOffset);
     };
   }
 }

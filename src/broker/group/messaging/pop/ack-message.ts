@@ -7,32 +7,31 @@
  */
 
 import { assert, unreachable } from '../../../../base/assert.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import type { DerivedState, HandleOutcome } from '../../../../store/state/derived-state.ts';
+import type { AcknowledgedDelivery } from '../../../../store/state/tables/consumers/formats.ts';
 import type { InFlightMessages } from '../../../../store/state/tables/consumers/queue-order.ts';
 import { type AckOutcome, type AckRequest, BrokerError } from '../../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../../common/limits/consume.ts';
 import type { ReceiptHandle } from '../../../common/receipt-handle.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { freshAnswer } from '../../core/leader/fresh-answer.ts';
-import { messageKey, type ReleaseLock } from '../../core/leader/message-locks.ts';
+import { messageKey } from '../../core/leader/message-locks.ts';
 import { deliveryOf, handleFor, hasSuccessor } from '../../core/messages/in-flight.ts';
 
-/** The outcomes of one request, which its parts fill in. */
+/** One request, whose outcomes its parts fill in. */
 interface Answer {
+  /** null: invalid. */
+  readonly handles: readonly (ReceiptHandle | null)[];
   readonly outcomes: AckOutcome[];
   /** An outcome was read from state, not decided in the log. */
   isRead: boolean;
 }
 
-/** A handle of the request, with the lock of its message. */
-interface Locked {
-  readonly at: number;
-  readonly handle: ReceiptHandle;
-  readonly release: ReleaseLock;
-}
-
-interface TopicPart {
-  readonly locked: Locked[];
+/** Handles of one topic whose messages are locked. */
+interface Part {
+  /** Their places in the request. */
+  readonly places: number[];
   /** By queue id. */
   readonly lockNames: string[];
 }
@@ -59,10 +58,10 @@ export class AckMessage {
   /** Unlocked messages are decided together. Each of the others waits for its own lock. */
   async #decide(request: AckRequest): Promise<Answer> {
     const { locks, replica } = this.#context;
-    const answer: Answer = { outcomes: request.handles.map(() => 'invalidHandle'), isRead: false };
     const handles = request.handles.map((text) => handleFor(replica.state, request, text));
+    const answer: Answer = { handles, outcomes: handles.map(() => 'invalidHandle'), isRead: false };
     // A request may name messages of its topic and of that topic's lite home.
-    const byTopic = new Map<string, TopicPart>();
+    const byTopic = new Map<string, Part>();
     const work: Promise<void>[] = [];
     handles.forEach((handle, at) => {
       if (handle === null) return;
@@ -73,51 +72,60 @@ export class AckMessage {
           answer.isRead = true;
           return;
         }
-        part = { locked: [], lockNames: [] };
+        part = { places: [], lockNames: [] };
         byTopic.set(topic, part);
       }
       part.lockNames[queueId] ??= messageKey(group, topic, queueId, queueOffset).name;
-      const key = { name: part.lockNames[queueId], queueOffset };
-      const release = locks.tryLock(key);
-      if (release !== null) part.locked.push({ at, handle, release });
-      else
-        work.push(
-          locks.lock(key).then((late) => this.#settle([{ at, handle, release: late }], answer)),
-        );
+      if (locks.tryTake(part.lockNames[queueId], queueOffset)) part.places.push(at);
+      else work.push(this.#settleLater(handle, { ...part, places: [at] }, answer));
     });
-    for (const { locked } of byTopic.values())
-      if (locked.length > 0) work.push(this.#settle(locked, answer));
+    for (const part of byTopic.values())
+      if (part.places.length > 0) work.push(this.#settle(part, answer));
     await (work.length === 1 ? work[0] : Promise.all(work));
     return answer;
   }
 
-  /** @param locked handles of one consumer group and topic; their locks are released */
-  async #settle(locked: readonly Locked[], answer: Answer): Promise<void> {
-    const { replica, counters, wake } = this.#context;
-    const { group, topic } = locked[0]!.handle; // never empty
+  async #settleLater(handle: ReceiptHandle, part: Part, answer: Answer): Promise<void> {
+    await this.#context.locks.take(part.lockNames[handle.queueId]!, handle.queueOffset); // set by the caller
+    await this.#settle(part, answer);
+  }
+
+  /** Releases the locks of the part. */
+  async #settle({ lockNames, places }: Part, answer: Answer): Promise<void> {
+    const { counters, locks, replica, wake } = this.#context;
+    const handleAt = (at: number) => answer.handles[at]!; // a part has only valid ones
+    const { group, topic } = handleAt(places[0]!); // never empty
     // A poll may skip a message while it is locked.
     let wakes = true;
     try {
       const before = progressOnce(replica.state);
-      const open = locked.filter(({ at, handle }) => {
-        const inFlight = deliveryOf(replica.state, handle, before(handle));
-        if (typeof inFlight !== 'string') return true;
-        answer.outcomes[at] = ackOutcomeOf(inFlight);
-        answer.isRead = true;
-        return false;
-      });
-      const deliveries = open.map(({ handle }) => handle);
+      const byQueue: number[][] = [];
+      for (const at of places) {
+        const handle = handleAt(at);
+        const isOpen = before(handle).deliveries.idAt(handle.queueOffset) === handle.deliveryId;
+        const inFlight = isOpen ? null : deliveryOf(replica.state, handle, before(handle));
+        if (typeof inFlight === 'string') {
+          answer.outcomes[at] = ackOutcomeOf(inFlight);
+          answer.isRead = true;
+        } else {
+          byQueue[handle.queueId] ??= [];
+          byQueue[handle.queueId]?.push(at);
+        }
+      }
+      const open = ([] as number[]).concat(...Object.values(byQueue));
+      const deliveries = open.map(handleAt);
       const outcomes = open.length === 0 ? [] : await this.#propose(group, topic, deliveries);
       outcomes.forEach((outcome, number) => {
         if (outcome === 'ok') counters.acknowledged++;
-        answer.outcomes[open[number]!.at] = ackOutcomeOf(outcome); // one for each
+        answer.outcomes[open[number]!] = ackOutcomeOf(outcome); // one for each
       });
       const after = progressOnce(replica.state);
       wakes =
-        (open.length > 0 && open.length < locked.length) ||
-        open.some(({ handle }) => hasSuccessor(replica.state, handle, after(handle)));
+        (open.length > 0 && open.length < places.length) ||
+        deliveries.some((handle) => hasSuccessor(replica.state, handle, after(handle)));
     } finally {
-      for (const { release } of locked) release();
+      for (const at of places)
+        locks.give(lockNames[handleAt(at).queueId]!, handleAt(at).queueOffset); // set with the place
       if (wakes) wake(group, topic);
       else this.#onAcknowledged(group, topic);
     }
@@ -126,15 +134,33 @@ export class AckMessage {
   async #propose(
     group: string,
     topic: string,
-    deliveries: readonly ReceiptHandle[],
+    handles: readonly ReceiptHandle[],
   ): Promise<readonly HandleOutcome[]> {
-    const { proposer, time } = this.#context;
+    const { proposer, state, time } = this.#context;
+    const deliveries = state.featureLevel >= LEVEL_OF.deliveryRanges ? rangesOf(handles) : handles;
     const command = { kind: 'acknowledge', group, topic, deliveries, atMs: time.nowMs() } as const;
     const result = await proposer.proposeCommand(proposer.requireTerm(), command);
     assert(result.kind === 'acknowledged', 'an acknowledgement has its own result');
-    assert(result.outcomes.length === deliveries.length, 'each delivery has its outcome');
+    assert(result.outcomes.length === handles.length, 'each delivery has its outcome');
     return result.outcomes;
   }
+}
+
+/** Joins neighbours, and keeps the order. */
+function rangesOf(handles: readonly ReceiptHandle[]): readonly AcknowledgedDelivery[] {
+  const ranges: (ReceiptHandle & { followingCount?: number })[] = [];
+  for (const handle of handles) {
+    const last = ranges.at(-1);
+    const count = (last?.followingCount ?? 0) + 1;
+    const isNext =
+      last?.queueId === handle.queueId &&
+      last.deliveryId === handle.deliveryId &&
+      last.queueOffset + count === handle.queueOffset;
+    if (!isNext) ranges.push(handle);
+    else if (count > 1) last.followingCount = count;
+    else ranges[ranges.length - 1] = { ...last, followingCount: count };
+  }
+  return ranges;
 }
 
 /** Looks each queue up once, for handles of one consumer group and topic. Valid until the next entry is applied. */

@@ -10,6 +10,8 @@ import type {
 import type { DeliveryPlan, PickedMessage } from './delivery-plan.ts';
 import type { Poll } from './poll.ts';
 
+type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
+
 export interface PlannedPoll {
   readonly poll: Poll;
   readonly plan: DeliveryPlan;
@@ -27,18 +29,28 @@ export interface PlannedMessage {
 }
 
 /** Only the queues in which something changes. */
-export function queuesOf({ plan, messages }: PlannedPoll): readonly QueueDeliveries[] {
-  const deliveriesByQueue = new Map<number, Delivery[]>();
+export function queuesOf(
+  { plan, messages }: PlannedPoll,
+  hasRanges: boolean,
+): readonly QueueDeliveries[] {
+  const deliveriesByQueue: Writable<Delivery>[][] = [];
+  const lastByQueue: PickedMessage[] = [];
   for (const { pick, deliveryId } of messages) {
-    const deliveries = deliveriesByQueue.get(pick.queueId) ?? [];
-    deliveries.push(deliveryOf(pick, deliveryId));
-    deliveriesByQueue.set(pick.queueId, deliveries);
+    const { queueId } = pick;
+    deliveriesByQueue[queueId] ??= [];
+    const range = deliveriesByQueue[queueId].at(-1);
+    // The first deliveries of one queue share their id.
+    if (hasRanges && range !== undefined && follows(pick, lastByQueue[queueId]!))
+      // set with the range
+      range.followingCount = pick.queueOffset - range.queueOffset;
+    else deliveriesByQueue[queueId].push(deliveryOf(pick, deliveryId));
+    lastByQueue[queueId] = pick;
   }
   return [...plan.nextOffsets]
     .map(([queueId, nextOffset]) => ({
       queueId,
       nextOffset,
-      deliveries: deliveriesByQueue.get(queueId) ?? [],
+      deliveries: deliveriesByQueue[queueId] ?? [],
       passedCount: plan.passedCounts.get(queueId) ?? 0,
       waiting: plan.waiting.get(queueId) ?? [],
       ...plan.passedOn.get(queueId),
@@ -61,6 +73,11 @@ export function acceptedOf(
     messages.filter(({ pick }) => pick.queueId === queueId),
   );
   return messages.filter((each) => accepted[inOrder.indexOf(each)]);
+}
+
+function follows(next: PickedMessage, last: PickedMessage): boolean {
+  const areFirst = next.again === null && last.again === null;
+  return areFirst && next.attempt === last.attempt && next.queueOffset === last.queueOffset + 1;
 }
 
 function deliveryOf({ again, attempt, queueOffset }: PickedMessage, deliveryId: string): Delivery {

@@ -2,6 +2,7 @@
 
 import { assert } from '../../../../base/assert.ts';
 import { QueueOffset, type Term } from '../../../../base/units.ts';
+import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { addresseeOf } from '../../../../protocol/message/addressee.ts';
 import type { StoredDelivery } from '../../../../protocol/requests/consume.ts';
 import type { ShownQueue } from '../../../../store/state/features/forks/shown-queue.ts';
@@ -75,7 +76,7 @@ export class RoundDelivery {
       const reader = readerOf(each.poll.request);
       const hasForeign = each.messages.some(({ message }) => message && isForeign(message, reader));
       if (hasForeign && !(await this.#expand(each))) break;
-      each.queues = queuesOf(each);
+      each.queues = queuesOf(each, replica.state.featureLevel >= LEVEL_OF.deliveryRanges);
       planned.push(each);
       if (hasForeign && clock.monotonicMs() >= lateAtMs) break;
     }

@@ -12,6 +12,7 @@ import {
   deliverFormat,
   type HandleOutcome,
   type QueueDeliveries,
+  singly,
   traceTimeField,
 } from '../../tables/consumers/formats.ts';
 import type { Tables } from '../../tables/tables.ts';
@@ -31,7 +32,7 @@ export const WITHOUT_ORDER = { passedCount: 0, waiting: [] } as const;
 
 export interface DeliveredResult {
   readonly kind: 'delivered';
-  /** For each delivery of the command, queue by queue, whether it took effect. */
+  /** For each message of the command, queue by queue, whether it took effect. */
   readonly accepted: readonly boolean[];
 }
 
@@ -39,10 +40,8 @@ export const deliver = defineCommand(deliverFormat, {
   summary: 'hands messages to a consumer and hides them from the rest of its group',
   apply: (tables, command): DeliveredResult => {
     tables.calendar.set(command.atMs);
-    const accepted: boolean[] = [];
-    for (const queue of command.queues)
-      for (const isAccepted of deliverQueue(tables, command, queue)) accepted.push(isAccepted);
-    return { kind: 'delivered', accepted };
+    const ofQueues = command.queues.map((queue) => deliverQueue(tables, command, queue));
+    return { kind: 'delivered', accepted: ([] as boolean[]).concat(...ofQueues) };
   },
   digest: (words, { accepted }) => {
     words.u32(8);
@@ -56,10 +55,10 @@ function deliverQueue(
   queue: QueueDeliveries,
 ): readonly boolean[] {
   const topic = topicWithQueue(tables, command.topic, queue.queueId);
-  if (topic === null) return queue.deliveries.map(() => false);
+  if (topic === null) return singly(queue.deliveries).map(() => false);
   const key = { group: command.group, topicNumber: topic.number, queueId: queue.queueId };
   // The delivery was decided before the queue went to members that pull.
-  if (tables.of(pulledQueues).get(key) !== null) return queue.deliveries.map(() => false);
+  if (tables.of(pulledQueues).get(key) !== null) return singly(queue.deliveries).map(() => false);
   const range = tables.queues.range(topic.number, queue.queueId);
   const account = tables.groupAccounts.rollOver(key);
   const done = tables.consumerOffsets.deliver(key, command, queue, range);
@@ -79,13 +78,13 @@ export const acknowledge = defineCommand(acknowledgeFormat, {
   apply: (tables, command): AcknowledgedResult => {
     const topic = tables.topics.get(command.topic);
     if (topic === null)
-      return { kind: 'acknowledged', outcomes: command.deliveries.map(() => 'gone') };
+      return { kind: 'acknowledged', outcomes: singly(command.deliveries).map(() => 'gone') };
     const { group, atMs } = command;
     if (atMs !== undefined) tables.calendar.set(atMs);
     const key = { topicNumber: topic.number, group };
     const account = tables.groupAccounts.rollOver(key);
     const outcomes = tables.consumerOffsets.acknowledge(key, command.deliveries);
-    const endedCount = outcomes.filter((outcome) => outcome === 'ok').length;
+    const endedCount = outcomes.reduce((count, outcome) => count + Number(outcome === 'ok'), 0);
     const { deliveries, holdingLetterIn } = command;
     const held = holdingLetterIn !== undefined && endedCount === 1 && { ...key, ...deliveries[0]! }; // it has ended
     if (held && beginHold(tables, held, holdingLetterIn)) return { kind: 'acknowledged', outcomes };

@@ -29,14 +29,15 @@ import {
   type Run,
   unclaimedDelivery,
 } from './deliveries.ts';
-import type {
-  AcknowledgedDelivery,
-  ChangeInvisibleCommand,
-  DeliverCommand,
-  HandleOutcome,
-  QueueDeliveries,
+import {
+  type AcknowledgedDelivery,
+  type ChangeInvisibleCommand,
+  type DeliverCommand,
+  type HandleOutcome,
+  type QueueDeliveries,
+  singly,
 } from './formats.ts';
-import { InFlightTable } from './in-flight-table.ts';
+import { Endings, InFlightTable } from './in-flight-table.ts';
 import { applyLeft } from './left-messages.ts';
 import { OpenQueues } from './open-queues.ts';
 import { keyOf, type ProgressKey, QUEUE_ID_SIZE_BYTES, suffixOf } from './progress-key.ts';
@@ -189,7 +190,7 @@ export class ConsumerOffsetTable {
     const { passedCount, waiting } = queue;
     const isOutdated = queue.nextOffset - passedCount !== firstNew;
     if (isOutdated && (passedCount > 0 || waiting.length > 0)) {
-      return { accepted: queue.deliveries.map(() => false), passedCount: 0 };
+      return { accepted: singly(queue.deliveries).map(() => false), passedCount: 0 };
     }
     if (!state.stored) this.#context.onBegin(key);
     const finishedBefore = finishedCount(state, min);
@@ -198,26 +199,30 @@ export class ConsumerOffsetTable {
     const hasRuns = this.#context.featureLevel() >= LEVEL_OF.deliveryRuns;
     let run: Run | null = null;
     for (const delivery of queue.deliveries) {
-      const { attempt, isSameAttempt, queueOffset } = delivery;
-      if (run !== null && !(hasRuns && mayJoin(run, delivery))) {
-        this.#inFlight.add(state, run);
-        run = null;
+      const { attempt, followingCount = 0, isSameAttempt } = delivery;
+      for (let count = 0; count <= followingCount; count++) {
+        const at = advance(delivery.queueOffset, count);
+        if (run !== null && !(hasRuns && mayJoin(run, delivery, at))) {
+          this.#inFlight.add(state, run);
+          run = null;
+        }
+        const earlier = state.inFlight.at(at);
+        const isNew =
+          earlier === null &&
+          at < queueNext &&
+          this.#messages.gapCount(key, at, at + 1) === 0 &&
+          (at >= firstNew || this.#isWaiting(key, state, at));
+        const isAgain =
+          earlier !== null &&
+          attempt === (isSameAttempt ? earlier.attempt : nextAttemptOf(earlier));
+        accepted.push(isNew || isAgain);
+        if (!isNew && !isAgain) continue;
+        if (isAgain) this.#inFlight.put(state, deliveredBy(command, delivery, at, earlier));
+        else if (run !== null) run.offsets.push(at);
+        else run = { shared: deliveredBy(command, delivery, at, null), offsets: [at] };
+        if (isNew) state.order.begin(at, this.#messages.keyAt(key, at));
+        if (nextOffset <= at) nextOffset = advance(at, 1);
       }
-      const earlier = state.inFlight.at(queueOffset);
-      const isNew =
-        earlier === null &&
-        queueOffset < queueNext &&
-        this.#messages.gapCount(key, queueOffset, queueOffset + 1) === 0 &&
-        (queueOffset >= firstNew || this.#isWaiting(key, state, queueOffset));
-      const isRedelivery =
-        earlier !== null && attempt === (isSameAttempt ? earlier.attempt : nextAttemptOf(earlier));
-      accepted.push(isNew || isRedelivery);
-      if (!isNew && !isRedelivery) continue;
-      if (isRedelivery) this.#inFlight.put(state, deliveredBy(command, delivery, earlier));
-      else if (run !== null) run.offsets.push(queueOffset);
-      else run = { shared: deliveredBy(command, delivery, null), offsets: [queueOffset] };
-      if (isNew) state.order.begin(queueOffset, this.#messages.keyAt(key, queueOffset));
-      if (nextOffset <= queueOffset) nextOffset = advance(queueOffset, 1);
     }
     if (run !== null) this.#inFlight.add(state, run);
     applyLeft(this.#inFlight, state, queue, {
@@ -269,20 +274,14 @@ export class ConsumerOffsetTable {
     handles: readonly AcknowledgedDelivery[],
   ): readonly HandleOutcome[] {
     const states: State[] = [];
-    const endings = new Map<Run, { readonly state: State; readonly offsets: QueueOffset[] }>();
-    const outcomes = handles.map(({ deliveryId, queueId, queueOffset }): HandleOutcome => {
+    const endings = new Endings();
+    const outcomes: HandleOutcome[] = [];
+    for (const { deliveryId, followingCount = 0, queueId, queueOffset } of handles) {
       states[queueId] ??= this.#stateOf({ group, topicNumber, queueId });
-      const state = states[queueId];
-      const run = state.inFlight.runAt(queueOffset);
-      if (run === null) return 'gone';
-      const ending = endings.get(run);
-      if (ending?.offsets.includes(queueOffset)) return 'gone';
-      if (run.shared.deliveryId !== deliveryId) return 'stale';
-      if (ending === undefined) endings.set(run, { state, offsets: [queueOffset] });
-      else ending.offsets.push(queueOffset);
-      return 'ok';
-    });
-    for (const { offsets, state } of endings.values()) this.#inFlight.end(state, offsets);
+      for (let count = 0; count <= followingCount; count++)
+        outcomes.push(endings.add(states[queueId], advance(queueOffset, count), deliveryId));
+    }
+    endings.applyTo(this.#inFlight);
     return outcomes;
   }
 

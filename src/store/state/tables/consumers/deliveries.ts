@@ -1,4 +1,5 @@
 /** A consumer group's deliveries in flight in one queue, found by offset and by deadline. Rows are the truth: in-flight-row.ts. */
+import { OffsetMap } from '../../../../base/offset-map.ts';
 import type { QueueOffset } from '../../../../base/units.ts';
 import { RUN_OFFSETS_MAX } from '../../limits.ts';
 import { SortedList } from '../sorted-list.ts';
@@ -22,6 +23,8 @@ export interface DeliveriesView extends Iterable<InFlight> {
   /** The earliest deadline. */
   readonly firstDueMs: number | null;
   at(queueOffset: QueueOffset): InFlight | null;
+  /** The id of `at`, without making the delivery. */
+  idAt(queueOffset: QueueOffset): string | null;
   between(from: QueueOffset, to: number): readonly InFlight[];
   /** Deliveries whose invisible time ends at or before this time, earliest first. A page may exceed `countMax` by a run. */
   duePage(atMs: number, from: DuePlace | null, countMax: number): DuePage;
@@ -40,7 +43,8 @@ export function nextAttemptOf({ attempt, isSuspended }: InFlight): number {
 
 export function deliveredBy(
   command: DeliverCommand,
-  { attempt, deliveryId, doubts, isSuspect, queueOffset }: Delivery,
+  { attempt, deliveryId, doubts, isSuspect }: Delivery,
+  queueOffset: QueueOffset,
   earlier: InFlight | null,
 ): InFlight {
   const delivery = {
@@ -111,15 +115,15 @@ export function lastOf({ offsets }: Run): QueueOffset {
   return offsets[offsets.length - 1]!; // never empty
 }
 
-export function mayJoin(run: Run, next: Delivery): boolean {
+export function mayJoin(run: Run, next: Delivery, queueOffset: QueueOffset): boolean {
   const { attempt, deliveryId, doubts, isSuspect } = run.shared;
   return (
     next.deliveryId === deliveryId &&
     next.attempt === attempt &&
     next.isSuspect === isSuspect &&
     (next.doubts ?? doubts) === undefined &&
-    next.queueOffset > lastOf(run) &&
-    next.queueOffset - firstOf(run) < RUN_OFFSETS_MAX
+    queueOffset > lastOf(run) &&
+    queueOffset - firstOf(run) < RUN_OFFSETS_MAX
   );
 }
 
@@ -145,7 +149,7 @@ function* membersAfter(runs: SortedList<Run>, atMs: number): Generator<InFlight>
 }
 
 export class Deliveries implements DeliveriesView {
-  readonly #byOffset = new Map<QueueOffset, Run>();
+  readonly #byOffset = new OffsetMap<Run>();
   readonly #byFirst = new SortedList<Run>((a, b) => firstOf(a) - firstOf(b));
   readonly #byDeadline = new SortedList<Run>(byDeadline);
   readonly #suspects = new SortedList<Run>(byDeadline);
@@ -169,6 +173,10 @@ export class Deliveries implements DeliveriesView {
   at(queueOffset: QueueOffset): InFlight | null {
     const run = this.runAt(queueOffset);
     return run === null ? null : memberOf(run, queueOffset);
+  }
+
+  idAt(queueOffset: QueueOffset): string | null {
+    return this.runAt(queueOffset)?.shared.deliveryId ?? null;
   }
 
   /** None of its offsets is in flight. */

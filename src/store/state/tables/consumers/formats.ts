@@ -1,5 +1,6 @@
 /** Formats of the commands that the consumer offset table takes as they are. */
 
+import { advance, type QueueOffset } from '../../../../base/units.ts';
 import { LEVEL_OF } from '../../../../protocol/level-of.ts';
 import { optional } from '../../../../protocol/requests/call-fields.ts';
 import {
@@ -22,6 +23,31 @@ export function traceTimeField(number: number) {
   return field(number, optional(u64), { since: LEVEL_OF.traceTime });
 }
 
+/** The item also stands for this many messages after its own. Read such a list with `singly`. */
+function followingField(number: number) {
+  return field(number, optional(u32), { since: LEVEL_OF.deliveryRanges });
+}
+
+interface Range {
+  readonly queueOffset: QueueOffset;
+  readonly followingCount?: number | undefined;
+}
+
+/** One item for each message. */
+export function singly<T extends Range>(ranges: readonly T[]): readonly T[] {
+  return ranges.flatMap((range) =>
+    Array.from({ length: 1 + (range.followingCount ?? 0) }, (_, at) => ({
+      ...range,
+      queueOffset: advance(range.queueOffset, at),
+      followingCount: undefined,
+    })),
+  );
+}
+
+export function covers({ followingCount = 0, queueOffset }: Range, offset: number): boolean {
+  return offset >= queueOffset && offset <= queueOffset + followingCount;
+}
+
 const doubts = list({
   clientId: field(1, text),
   deliveryId: field(2, text),
@@ -38,6 +64,7 @@ const deliveries = list({
   isSameAttempt: field(4, optional(flag), { since: LEVEL_OF.suspects }),
   isSuspect: field(5, optional(flag), { since: LEVEL_OF.suspects }),
   doubts: field(6, optional(doubts), { since: LEVEL_OF.suspects }),
+  followingCount: followingField(7),
 });
 
 const waiting = list({
@@ -92,6 +119,7 @@ const handles = list({
   queueId: field(1, u32),
   queueOffset: field(2, queueOffset),
   deliveryId: field(3, text),
+  followingCount: followingField(4),
 });
 
 export const acknowledgeFormat = commandFormat('acknowledge', 5, {

@@ -11,6 +11,7 @@ import { ConsumeQueues } from '../messages/consume-queues.ts';
 import { MessageOrder } from '../messages/message-order.ts';
 import { Queues } from '../messages/queues.ts';
 import { ConsumerOffsetTable } from './consumer-offset-table.ts';
+import { type AcknowledgedDelivery, type Delivery, singly } from './formats.ts';
 import { QueueFloors } from './queue-floors.ts';
 
 const KEY = { group: 'g', topicNumber: 1, queueId: 0 };
@@ -24,6 +25,7 @@ const aStep = fc.record({
   numbers: fc.array(fc.nat(30), { minLength: 1, maxLength: 12 }),
   id: fc.nat(3),
 });
+type Ranged = Delivery & AcknowledgedDelivery;
 type Step = typeof aStep extends fc.Arbitrary<infer T> ? T : never;
 
 function queueAt(featureLevel: number) {
@@ -108,6 +110,40 @@ test('deliveries that share a row behave like single ones, also after a restart'
         const want = observed(single.table);
         deepEqual([observed(shared.table), observed(shared.open())], [want, want]);
       }
+    }),
+  );
+});
+
+test('a range has the effect of its messages, one by one', () => {
+  const aRange = fc.record({
+    queueOffset: fc.nat(150).map(QueueOffset),
+    followingCount: fc.nat(80),
+    attempt: fc.constantFrom(1, 2),
+    deliveryId: fc.constantFrom('d1', 'd2'),
+    queueId: fc.constant(0),
+  });
+  const aCommand = fc.tuple(fc.boolean(), fc.array(aRange, { maxLength: 3 }));
+  const head = {
+    kind: 'deliver',
+    ...NAMES,
+    ...CLIENT,
+    clientId: 'c',
+    invisibleUntilMs: 2,
+  } as const;
+  fc.assert(
+    fc.property(fc.array(aCommand, { maxLength: 6 }), (commands) => {
+      const [ranged, single] = [(all: readonly Ranged[]) => all, singly<Ranged>].map((form) => {
+        const { overlay, table } = queueAt(7);
+        const results = commands.map(([isDelivery, ranges]) => {
+          if (!isDelivery) return table.acknowledge(KEY, form(ranges));
+          const order = { nextOffset: RANGE.min, passedCount: 0, waiting: [] };
+          const queue = { queueId: 0, deliveries: form(ranges), ...order };
+          return table.deliver(KEY, { ...head, queues: [queue] }, queue, RANGE);
+        });
+        const rows = [...overlay.range(TABLE.inFlight, prefixEnd(TABLE.inFlight))];
+        return [results, observed(table), rows];
+      });
+      deepEqual(ranged, single);
     }),
   );
 });

@@ -7,9 +7,30 @@ import type { DueOrder } from '../due-order.ts';
 import type { InFlight } from '../values.ts';
 import { ClientRows } from './client-rows.ts';
 import { lastOf, type Run } from './deliveries.ts';
+import type { HandleOutcome } from './formats.ts';
 import { encodeInFlight, inFlightKeyOf, outlineOf, suffixIn } from './in-flight-row.ts';
 import type { OpenQueues } from './open-queues.ts';
 import type { State } from './progress-state.ts';
+
+/** Gathers the acknowledgements of one command by run. */
+export class Endings {
+  readonly #byRun = new Map<Run, { state: State; offsets: QueueOffset[]; highest: number }>();
+
+  add(state: State, queueOffset: QueueOffset, deliveryId: string): HandleOutcome {
+    const run = state.inFlight.runAt(queueOffset);
+    if (run === null) return 'gone';
+    const ending = this.#byRun.get(run) ?? { state, offsets: [] as QueueOffset[], highest: -1 };
+    if (queueOffset <= ending.highest && ending.offsets.includes(queueOffset)) return 'gone';
+    if (run.shared.deliveryId !== deliveryId) return 'stale';
+    if (ending.offsets.push(queueOffset) === 1) this.#byRun.set(run, ending);
+    ending.highest = Math.max(ending.highest, queueOffset);
+    return 'ok';
+  }
+
+  applyTo(table: InFlightTable): void {
+    for (const { offsets, state } of this.#byRun.values()) table.end(state, offsets);
+  }
+}
 
 export class InFlightTable {
   readonly byClient: ClientRows;
