@@ -2,6 +2,7 @@
  * Derived state as plainly as it can be said, for comparison in tests: arrays and maps, no rows, no
  * caches, no purging. Written from the contract, not from the implementation.
  */
+
 import { unreachable } from '../../src/base/assert.ts';
 import { LogIndex } from '../../src/base/units.ts';
 import { quotaId } from '../../src/protocol/quota.ts';
@@ -17,6 +18,7 @@ import type {
   ChangeInvisibleCommand,
   DeliverCommand,
 } from '../../src/store/state/tables/consumers/formats.ts';
+import { singly } from '../../src/store/state/tables/consumers/formats.ts';
 import type { DedupWindowBounds } from '../../src/store/state/tables/messages/dedup-window.ts';
 import { AccessModel, isOfAccess } from './access-model.ts';
 import { AdminModel } from './admin-model.ts';
@@ -247,7 +249,7 @@ export class Model {
       case 'acknowledge':
         return {
           kind: 'acknowledged',
-          outcomes: command.deliveries.map((d) => this.#acknowledge(command, d)),
+          outcomes: singly(command.deliveries).map((d) => this.#acknowledge(command, d)),
         };
       case 'changeInvisible':
         return { kind: 'invisibleChanged', outcome: this.#changeInvisible(command) };
@@ -417,20 +419,20 @@ export class Model {
     for (const queue of command.queues) {
       const topic = this.#topicWithQueue(command.topic, queue.queueId);
       if (topic === null || topic.pulling.pulled.has(`${command.group}/${queue.queueId}`)) {
-        for (const _ of queue.deliveries) accepted.push(false);
+        for (const _ of singly(queue.deliveries)) accepted.push(false);
         continue;
       }
       const known = topic.progress.get(`${command.group}/${queue.queueId}`);
       const before = Math.max(known?.nextOffset ?? 0, this.minOf(topic, queue.queueId));
       const saysOrder = queue.passedCount > 0 || queue.waiting.length > 0;
       if (saysOrder && queue.nextOffset - queue.passedCount !== before) {
-        for (const _ of queue.deliveries) accepted.push(false);
+        for (const _ of singly(queue.deliveries)) accepted.push(false);
         continue;
       }
       const progress = progressOf(topic, command.group, queue.queueId);
       const end = topic.queue(queue.queueId).length;
       progress.nextOffset = before;
-      for (const { queueOffset, attempt, deliveryId, ...marks } of queue.deliveries) {
+      for (const { queueOffset, attempt, deliveryId, ...marks } of singly(queue.deliveries)) {
         const earlier = progress.inFlight.find((d) => d.queueOffset === queueOffset);
         const isWaiting = progress.waiting.some(({ orderKey, firstOffset }) => {
           return (

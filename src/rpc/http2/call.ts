@@ -130,9 +130,7 @@ export class Call implements HandledCall, UndecodedCall, SendingStream, Upload, 
   }
 
   writeFramed(bytes: Uint8Array): void {
-    if (this.#isOver) return;
-    invariant(this.#hasSentHeaders, 'framed messages follow another');
-    this.host.sender.sendBytes(this, bytes);
+    if (!this.#isOver) this.host.sender.sendBytes(this, bytes);
   }
 
   end(status: number = STATUS.ok, message = ''): void {
@@ -306,16 +304,14 @@ export class Call implements HandledCall, UndecodedCall, SendingStream, Upload, 
 
   /** Also ends a request that can no longer become valid. */
   #isMessageDue(): boolean {
-    const { inbox } = this;
-    const { hasMessage, messageBytes } = inbox;
-    const { requestSizeBytesMax } = this.host.allowance.limits;
+    const { hasMessage, messageBytes, sizeBytes } = this.inbox;
+    const bytesMax = this.host.allowance.limits.requestSizeBytesMax;
     if (this.#method === null) {
       if (this.#hasRequestEnded) this.#answerNotGrpc();
       return false;
     }
-    if (messageBytes > requestSizeBytesMax) {
-      const sizes = `${messageBytes} vs ${requestSizeBytesMax}`;
-      this.#refuseSize(`Received message larger than max (${sizes})`);
+    if (messageBytes > bytesMax) {
+      this.#refuseSize(`Received message larger than max (${messageBytes} vs ${bytesMax})`);
       return false;
     }
     if (!hasMessage && !this.#hasRequestEnded) {
@@ -325,7 +321,7 @@ export class Call implements HandledCall, UndecodedCall, SendingStream, Upload, 
     }
     if (this.#method.kind === 'duplex') return this.#isDuplexMessageDue(hasMessage);
     if (this.requestBytes >= 0) return false;
-    if (hasMessage && inbox.sizeBytes === PREFIX_BYTES + messageBytes) return this.#hasRequestEnded;
+    if (hasMessage && sizeBytes === PREFIX_BYTES + messageBytes) return this.#hasRequestEnded;
     this.#refuse(STATUS.unimplemented, 'The method takes exactly one request message');
     return false;
   }

@@ -120,6 +120,9 @@ const aRecord = fc
   .filter(
     ({ properties }) => !properties.has('REAL_TOPIC') || properties.get('MSG_TYPE') !== 'FIFO',
   )
+  .filter(
+    ({ properties }) => properties.has('__SHARDINGKEY') || properties.get('MSG_TYPE') !== 'FIFO',
+  )
   .map((fields) => Buffer.from(encodeMessageRecord({ ...PLAIN, ...fields })));
 
 test('a record and its decoded message both become what the schema encodes', () => {

@@ -37,6 +37,7 @@ import { messageCodec } from '../../../protocol/schema.ts';
 import { ByteWriter, SIZED, VARINT } from '../../../protocol/wire/protobuf-bytes.ts';
 import type { Caller } from './caller.ts';
 import type { ClientSoftware } from './dialing.ts';
+import { isOwnAgent } from './own-client.ts';
 import { clientName, namespaceOf } from './resource-names.ts';
 
 export interface Consumer {
@@ -105,7 +106,8 @@ class Encoder {
   constructor(subscribed: Resource | null, headerNamespace: string, software?: ClientSoftware) {
     this.#subscribed = subscribed;
     this.#namespace = namespaceOf(subscribed, headerNamespace);
-    this.#readsCrc = software?.language === 'JAVA' && software.grpcLibrary.startsWith('grpc-java');
+    const isJava = software?.language === 'JAVA' && software.grpcLibrary.startsWith('grpc-java');
+    this.#readsCrc = isJava || isOwnAgent(software?.grpcLibrary);
   }
 
   /** @throws CorruptionError unless it has an intact record */
@@ -203,7 +205,7 @@ class Encoder {
 
   /**
    * The digest is mandatory. All clients agree on MD5 in upper case. CRC-32 is far cheaper, but they spell it in decimal, or in
-   * hexadecimal with or without leading zeros. Every release of the Java client has had the same spelling.
+   * hexadecimal with or without leading zeros. Every release of the Java client has had the same spelling, and ours needs none.
    */
   #writeDigest(body: Uint8Array): void {
     const crc = verifiedCrcOf(body, this.#view, layout);

@@ -33,8 +33,6 @@ export interface PickedMessage {
   readonly attempt: number;
   /** null: the message was not delivered before. */
   readonly again: Redelivery | null;
-  /** The message was at the queue's next offset, and has not waited for its message group. */
-  readonly isNew?: true;
 }
 
 export interface DeliveryPlan {
@@ -300,8 +298,7 @@ class Planner {
       const head = oldestMovedLast(heads);
       const { view, unit } = head;
       const { queueId, nextOffset: queueOffset } = view;
-      if (!this.#pick(view, { queueId, queueOffset, unit, attempt: 1, again: null, isNew: true }))
-        return;
+      if (!this.#pick(view, { queueId, queueOffset, unit, attempt: 1, again: null })) return;
       view.order.take(unit.orderKey);
       this.#advance(view);
       const next = this.#findHead(view);
