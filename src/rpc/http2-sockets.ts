@@ -149,10 +149,12 @@ class SocketWire implements Wire {
     while (connection.isClosed || (socket.writable && !socket.writableNeedDrain)) {
       const bytes = connection.takeOutput();
       if (bytes === null) break;
-      if (socket.writable) socket.write(bytes);
+      const { taken } = connection.output;
+      if (socket.writable) socket.write(bytes, () => taken?.end());
       const closure = connection.isClosed ? closureIn(bytes) : null;
       if (closure !== null) this.#host.onClosure(this.peer, closure);
     }
+    connection.output.taken = null;
     this.#isAwake = false;
     if (!connection.isClosed || this.#hasEnded) return;
     this.#hasEnded = true;

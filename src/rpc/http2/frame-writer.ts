@@ -1,4 +1,5 @@
 /** Writes the frames of one connection into one buffer, until the buffer is taken for the socket. */
+import { Loan } from '../../base/loan.ts';
 import {
   FLAG,
   FRAME,
@@ -10,16 +11,14 @@ import {
 } from './frames.ts';
 import { NO_TABLE } from './hpack.ts';
 
-/** Small enough to come from Node's pool of buffers. */
-const BUFFER_BYTES_MIN = 1_024;
-
 export class FrameWriter {
   bytes = NO_BYTES;
   sizeBytes = 0;
   /** Called when the buffer stops being empty. */
   readonly wake: () => void;
-  /** The size of the last output, which the next one is likely to reach. */
-  #expectedBytes = 0;
+  /** The memory of the last output. The caller may end the loan when the socket has written it. */
+  taken: Loan | null = null;
+  #loan: Loan | null = null;
   #hasSentHeaders = false;
 
   constructor(wake: () => void) {
@@ -29,7 +28,8 @@ export class FrameWriter {
   take(): Buffer | null {
     if (this.sizeBytes === 0) return null;
     const taken = this.bytes.subarray(0, this.sizeBytes);
-    this.#expectedBytes = this.sizeBytes;
+    this.taken = this.#loan;
+    this.#loan = null;
     this.bytes = NO_BYTES;
     this.sizeBytes = 0;
     return taken;
@@ -37,14 +37,10 @@ export class FrameWriter {
 
   /** May replace `bytes`. @returns where in it the caller must write the whole payload */
   frame(type: number, flags: number, streamId: number, payloadBytes: number): number {
-    const at = this.sizeBytes;
-    this.sizeBytes += FRAME_HEAD_BYTES + payloadBytes;
-    if (this.sizeBytes > this.bytes.length) {
-      const leastBytes = at === 0 ? BUFFER_BYTES_MIN : this.#expectedBytes;
-      const larger = Buffer.allocUnsafe(Math.max(leastBytes, 2 * this.sizeBytes));
-      if (at > 0) this.bytes.copy(larger, 0, 0, at);
-      this.bytes = larger;
-    }
+    this.#loan ??= new Loan(FRAME_HEAD_BYTES + payloadBytes);
+    const at = this.#loan.extend(FRAME_HEAD_BYTES + payloadBytes);
+    this.sizeBytes = this.#loan.length;
+    this.bytes = this.#loan.bytes;
     const { bytes } = this;
     bytes.writeUIntBE(payloadBytes, at, HEAD_AT.type);
     bytes[at + HEAD_AT.type] = type;

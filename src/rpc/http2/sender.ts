@@ -2,6 +2,7 @@
  * Flow control of answers (RFC 9113, section 6.9). A message that fits the windows and the output goes straight into the
  * connection's buffer. Any other waits in its stream, and the streams then are served round-robin, one frame each.
  */
+import { Loan } from '../../base/loan.ts';
 import type { Allowance } from './allowance.ts';
 import type { FrameWriter } from './frame-writer.ts';
 import { FRAME, FRAME_PAYLOAD_BYTES_MAX, INITIAL_WINDOW_BYTES, invariant } from './frames.ts';
@@ -34,6 +35,8 @@ export class Sender {
   readonly #allowance: Allowance;
   /** Streams with unsent bytes, except those that are known to wait for their own window. */
   readonly #ready = new Set<SendingStream>();
+  /** The memory of what `sendBytes` has left unsent. */
+  readonly #loans = new Map<SendingStream, Loan>();
   #queuedBytes = 0;
 
   constructor(output: FrameWriter, allowance: Allowance) {
@@ -67,7 +70,11 @@ export class Sender {
     for (let from = 0; from < bytes.length; ) {
       const sizeBytes = Math.min(bytes.length - from, this.#roomFor(stream));
       if (stream.unsent !== null || sizeBytes <= 0) {
-        this.enqueue(stream, new Uint8Array(bytes.subarray(from)));
+        const rest = new Loan(bytes.length - from);
+        rest.bytes.set(bytes.subarray(from), rest.extend(bytes.length - from));
+        this.#loans.set(stream, rest);
+        this.#count(stream, rest.bytes.length - rest.length);
+        this.enqueue(stream, rest.used);
         return;
       }
       const at = this.#beginFrame(stream, sizeBytes);
@@ -99,6 +106,8 @@ export class Sender {
     stream.unsentBytes = 0;
     this.#count(stream, -stream.queuedBytes);
     this.#ready.delete(stream);
+    this.#loans.get(stream)?.end();
+    this.#loans.delete(stream);
   }
 
   /** Moves waiting bytes into the output, as far as the windows allow. */
