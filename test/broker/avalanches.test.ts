@@ -8,6 +8,8 @@ import { TRANSACTIONS } from '../../src/broker/group/core/messages/transaction-l
 import { Poll } from '../../src/broker/group/messaging/pop/poll.ts';
 import { RoundPlanner } from '../../src/broker/group/messaging/pop/round-planner.ts';
 import { Suspects } from '../../src/broker/group/messaging/pop/suspects.ts';
+import { MessageOrder } from '../../src/store/state/tables/messages/message-order.ts';
+import { Queues } from '../../src/store/state/tables/messages/queues.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { type Fixture, GROUP, ids, openBroker, receiveRequest, TOPIC } from './broker-fixture.ts';
 
@@ -199,6 +201,80 @@ for (const [name, message] of [
   });
 }
 
+const LITE_SYNC = {
+  kind: 'liteSync',
+  topic: TOPIC,
+  group: GROUP,
+  action: 'add',
+  from: null,
+} as const;
+
+for (const [name, filter, wanted, unwanted] of [
+  ['a tag', { tags: ['rare'] }, { tag: 'rare' }, { tag: 'usual' }],
+  ['SQL', { sql: 'size > 1' }, { userProperties: { size: '2' } }, {}],
+  ['lite topics', null, { liteTopic: 'of-c30' }, { liteTopic: 'of-nobody' }],
+] as const) {
+  test(`a message costs the same plans, however many polls wait for ${name}`, async (t) => {
+    const plans = counter(t, RoundPlanner.prototype, 'plan');
+    const visits = counter(t, Poll.prototype, 'onNothingFound');
+    const counts: number[][] = [];
+    for (const count of [50, 500]) {
+      const { receive, send, serve } = await opened({ queueCount: 1 });
+      const clientIds = Array.from({ length: count }, (_, at) => `c${at}`);
+      for (const clientId of filter === null ? clientIds : [])
+        await serve({ ...LITE_SYNC, clientId, liteTopics: [`of-${clientId}`] }, 'liteSynced');
+      const got: string[] = [];
+      const poll = async (clientId: string): Promise<void> => {
+        const asked = filter === null ? { isLite: true } : { filter };
+        got.push(...ids(await receive({ ...asked, waitMs: WAIT_MS, clientId })));
+        return poll(clientId);
+      };
+      for (const clientId of clientIds) void poll(clientId);
+      await settled();
+      plans();
+      visits();
+      for (const message of [unwanted, { ...wanted, messageId: 'wanted' }]) {
+        await send(message);
+        await settled();
+      }
+      deepEqual(got, ['wanted']);
+      counts.push([plans(), visits()]);
+    }
+    deepEqual(counts[1], counts[0]);
+  });
+}
+
+test('an idle lite poll gets a message of a lite topic that it has subscribed to meanwhile', async () => {
+  const { receive, send, serve } = await opened();
+  const polls = [];
+  for (const clientId of ['c1', 'c2', 'c3']) {
+    await serve({ ...LITE_SYNC, clientId, liteTopics: [clientId] }, 'liteSynced');
+    polls.push(receive({ isLite: true, waitMs: WAIT_MS, clientId }));
+  }
+  await settled();
+  await serve({ ...LITE_SYNC, clientId: 'c2', liteTopics: ['late'] }, 'liteSynced');
+  await send({ messageId: 'a', liteTopic: 'late' });
+  deepEqual(ids(await polls[1]!), ['a']);
+});
+
+test('ten message groups are consumed without a search of the index, whatever the backlog', async (t) => {
+  const searches = counter(t, MessageOrder.prototype, 'offsets');
+  const looks = counter(t, Queues.prototype, 'orderKey');
+  const counts: number[][] = [];
+  for (const count of [300, 3_000]) {
+    const { receive, send, serve } = await opened({ queueCount: 1 });
+    for (let at = 0; at < count; at++) await send({ messageGroup: `account-${at % 10}` });
+    for (let round = 0; round < 20; round++) {
+      if (round === 1) counts.push([searches(), looks()]);
+      const handles = (await receive({ batchSize: 32 })).map(({ handle }) => handle);
+      equal(handles.length, 10);
+      await serve({ kind: 'ack', group: GROUP, topic: TOPIC, handles }, 'acked');
+    }
+    counts[counts.length - 1] = [searches(), looks()];
+  }
+  deepEqual(counts, [counts[0], [0, counts[0]?.[1]]]);
+});
+
 test('a round serves a bounded number of polls, and the next rounds the others', async () => {
   const fixture = await opened();
   const { broker, receive, replica } = fixture;
@@ -284,6 +360,26 @@ test('the deliveries of a consumer that has gone are released in steps', async (
     for (const { attempt } of await receive({ batchSize: 32, clientId: 'c2' }))
       attempts.push(attempt);
   deepEqual(attempts, Array(count).fill(1));
+});
+
+test('the first step of a release is the same for any number, and later steps spare a new process with that client id', async (t) => {
+  const notes = counter(t, Suspects.prototype, 'noteGone');
+  for (const count of SIZES) {
+    const fixture = await opened();
+    const { clock, receive, send, serve } = fixture;
+    await sendMany(fixture, count);
+    while ((await receive({ batchSize: 32, autoRenew: true })).length > 0);
+    await serve({ kind: 'clientGone', clientId: 'c1' }, 'noted');
+    equal(notes(), STEPS.releasedMax);
+    await send({ messageId: 'of the next process' });
+    equal((await receive({ autoRenew: true })).length, 1);
+    await clock.advanceSettling(AUTO_RENEW.releaseDelayMs);
+    const again: string[] = [];
+    for (let at = 0; at <= count / 512; at++)
+      again.push(...ids(await receive({ batchSize: 512, clientId: 'c2' })));
+    deepEqual([again.length, again.includes('of the next process')], [count, false]);
+    notes();
+  }
 });
 
 async function withLetters(count: number): Promise<Fixture> {

@@ -187,6 +187,11 @@ export function termOf(deliveryId: string): number {
   return Number.parseInt(deliveryId, 36);
 }
 
+/** Its second part, which rises within a term. */
+export function numberOf(deliveryId: string): number {
+  return Number.parseInt(deliveryId.slice(deliveryId.indexOf('.') + 1), 36);
+}
+
 /** Whether the delivery's invisible time has never been changed. */
 export function isFirstOfDelivery(deliveryId: string): boolean {
   return !deliveryId.includes('~');

@@ -43,6 +43,9 @@ export const PRINT_FILTER = {
 /** What one turn adds to a filter that is loading, some milliseconds of work; and the misses that are remembered. */
 export const PRINT_ROWS = { warmedMax: 64, loadedKeysMax: 32_768, absentMax: 4_096 } as const;
 
+/** The units in which the next message of a message group is looked for, before the index is asked. */
+export const NEAR_UNITS_MAX = 128;
+
 /** LOG. Deliveries that share a row lie within this many offsets. An acknowledgement of one rewrites the row. */
 export const RUN_OFFSETS_MAX = 64;
 

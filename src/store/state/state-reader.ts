@@ -27,6 +27,7 @@ import { closedGroups, placements } from './features/placement/placements.ts';
 import { topicSetting } from './features/settings/settings.ts';
 import { orderedTopics } from './features/topics/ordered-topics.ts';
 import { binaryOf, indexedKey } from './kv/key-codec.ts';
+import { NEAR_UNITS_MAX } from './limits.ts';
 import type { LogStart } from './meta-row.ts';
 import type { AccessView } from './tables/access/access-table.ts';
 import type { AdminView } from './tables/admin/admin-view.ts';
@@ -262,7 +263,12 @@ export abstract class StateReader {
   ): LocalOffset | null {
     const topicNumber = this.topicNumber(topic);
     const { next } = this.tables.queues.range(topicNumber, queueId);
-    const offsets = this.tables.order.offsets({ topicNumber, queueId }, orderKey, from, next);
+    // Among few message groups the next message is near, and a search of the index costs as much as all these looks.
+    const far = QueueOffset(Math.min(next, from + NEAR_UNITS_MAX));
+    for (let at = from; at < far; at = advance(at, 1))
+      if (this.tables.queues.orderKey(topicNumber, queueId, at) === orderKey) return at;
+    if (far === next) return null;
+    const offsets = this.tables.order.offsets({ topicNumber, queueId }, orderKey, far, next);
     for (const queueOffset of offsets) return queueOffset;
     return null;
   }
@@ -323,11 +329,16 @@ export abstract class StateReader {
   /** The client's deliveries in all queues. */
   deliveriesTo(clientId: string, countMax = Infinity): readonly HeldMessage[] {
     const found: HeldMessage[] = [];
+    for (const each of this.eachDeliveryTo(clientId)) if (found.push(each) >= countMax) break;
+    return found;
+  }
+
+  /** Like `deliveriesTo`, for a reader that pauses (tables/consumers/client-rows.ts). */
+  *eachDeliveryTo(clientId: string): Generator<HeldMessage, undefined> {
     for (const each of this.tables.consumerOffsets.deliveriesTo(clientId)) {
       const queue = namedQueue(this.tables, each);
-      if (queue !== null && found.push({ ...queue, inFlight: each.inFlight }) >= countMax) break;
+      if (queue !== null) yield { ...queue, inFlight: each.inFlight };
     }
-    return found;
   }
 
   /** Topics that the consumer group has received from. */

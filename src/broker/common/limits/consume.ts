@@ -176,9 +176,13 @@ export const STEPS = {
   wantedMax: 1_024,
   sizeBytesMax: 32 * MIB,
   passedMax: 8_192,
+  /** An idle lite poll with more subscriptions is planned in every round (pop/idle-polls.ts). */
+  filedLiteTopicsMax: 64,
   /** Expired deliveries that a step looks at, beyond those that polls ask for. */
   dueLookedAtMax: 1_024,
-  /** The pause before a dispatcher looks at the next ones. */
+  /** Deliveries of a client that is gone. */
+  releasedMax: 512,
+  /** The pause before the next ones of either kind. */
   duePauseMs: 5,
   /** Dead letters on their way, for all dispatchers together and again for the sweep. */
   movesMax: 128,

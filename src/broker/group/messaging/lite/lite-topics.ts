@@ -49,6 +49,8 @@ import { type LiteClient, LiteReconciler } from './lite-reconciler.ts';
 import { LiteUses } from './lite-uses.ts';
 
 export class LiteTopics implements LeaderTask {
+  /** Rises when `orderKeysFor` may change. */
+  version = 0;
   readonly #context: GroupContext;
   readonly #uses = new LiteUses();
   readonly #reconciler: LiteReconciler;
@@ -183,6 +185,7 @@ export class LiteTopics implements LeaderTask {
     const command = { kind: 'liteSubscribe', ...names, ...fate } as const;
     await proposer.proposeCommand(proposer.requireTerm(), command);
     this.#orderKeys.delete(keyOf(subscriber));
+    this.version++;
     return true;
   }
 
@@ -216,6 +219,7 @@ export class LiteTopics implements LeaderTask {
       );
       assert(result.kind === 'liteSubscribed', 'a subscription has its own result');
       this.#orderKeys.delete(keyOf(subscriber));
+      this.version++;
       for (const loss of result.taken) {
         this.#orderKeys.delete(keyOf({ ...subscriber, clientId: loss.clientId }));
         this.#tellLoss(loss);

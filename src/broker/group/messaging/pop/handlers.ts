@@ -40,7 +40,7 @@ export function consumeHandlers(
   const noteGone = (clientId: string, userName?: string): void => {
     if (!clients.gone(clientId, userName)) return;
     receiving.trials.forget(clientId);
-    renewer.release(clientId);
+    renewer.release(clientId, receiving.issuedSoFar());
   };
   return {
     receive: decided((request, call) => {

@@ -15,9 +15,9 @@ import type { AckOutcome, RenewRequest } from '../../../../protocol/requests/con
 import type { InFlight } from '../../../../store/state/derived-state.ts';
 import type { DuePlace } from '../../../../store/state/tables/consumers/deliveries.ts';
 import type { ChangeInvisibleCommand } from '../../../../store/state/tables/consumers/formats.ts';
+import type { HeldMessage } from '../../../../store/state/tables/values.ts';
 import { AUTO_RENEW, STEPS, SUBSCRIPTIONS } from '../../../common/limits/consume.ts';
 import { deadLetterTopicOf } from '../../../common/names.ts';
-import { inSteps } from '../../../common/slices.ts';
 import type { GroupContext, LeaderTask } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 import { messageKey } from '../../core/leader/message-locks.ts';
@@ -94,22 +94,32 @@ export class InvisibilityRenewer implements LeaderTask {
     return outcomes;
   }
 
-  /** Only shortens the client's deliveries. The handles stay valid, so late acknowledgements still succeed. */
-  release(clientId: string): void {
-    const { clock, state, time } = this.#context;
-    const left = state.deliveriesTo(clientId);
-    inSteps(clock, left, STEPS.dueLookedAtMax, (step) =>
-      this.#suspects.noteGone(
-        step.map(({ inFlight }) => inFlight),
-        left.length,
-      ),
-    );
+  /**
+   * Only shortens the client's deliveries. The handles stay valid, so late acknowledgements still succeed.
+   * @param isEarlier tells its deliveries from those of a later process with the same client id
+   */
+  release(clientId: string, isEarlier: (deliveryId: string) => boolean): void {
+    const { clock, proposer, replica, state, time } = this.#context;
+    const term = proposer.requireTerm();
+    const leftCount = state.deliveriesTo(clientId, 2).length;
     const untilMs = time.nowMs() + AUTO_RENEW.releaseDelayMs;
-    this.#shorten(
-      left
-        .filter(({ inFlight }) => inFlight.autoRenew && inFlight.invisibleUntilMs > untilMs)
-        .map((message) => changeOf(deliveryNameOf(message), untilMs)),
-    );
+    const rest = state.eachDeliveryTo(clientId);
+    const step = (): void => {
+      const changes: ChangeInvisibleCommand[] = [];
+      let message: HeldMessage | undefined;
+      for (let count = 0; count < STEPS.releasedMax; count++) {
+        message = replica.leadership()?.term === term ? rest.next().value : undefined;
+        if (message === undefined) break;
+        const { inFlight } = message;
+        if (!isEarlier(inFlight.deliveryId)) continue;
+        this.#suspects.noteGone(inFlight, leftCount);
+        if (inFlight.autoRenew && inFlight.invisibleUntilMs > untilMs)
+          changes.push(changeOf(deliveryNameOf(message), untilMs));
+      }
+      this.#shorten(changes);
+      if (message !== undefined) clock.setTimer(STEPS.duePauseMs, step);
+    };
+    step();
   }
 
   /** @returns the pause before the next step */

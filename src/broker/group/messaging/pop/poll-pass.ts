@@ -28,6 +28,8 @@ export function noFindings(): Findings {
 export class PollPass {
   /** Those of all rounds so far. */
   readonly findings = noFindings();
+  /** The first round may make do with the polls that are worth planning (idle-polls.ts). */
+  isFirstRound = true;
   readonly #rest: Iterator<Poll, undefined>;
   /** Polls that come later must not keep the pass from ending. */
   #restCount: number;
@@ -58,6 +60,7 @@ export class PollPass {
 
   /** @param count the polls that the round has planned; infinite if nothing is left for any other */
   advance(count: number, found: Findings): void {
+    this.isFirstRound = false;
     this.#next = this.#next.slice(count);
     if (count === Infinity) this.#restCount = 0;
     const all = this.findings;

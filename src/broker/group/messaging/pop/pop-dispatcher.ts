@@ -25,10 +25,10 @@ import type { GroupContext } from '../../core/context.ts';
 import { type MessageKey, messageKey, type ReleaseLock } from '../../core/leader/message-locks.ts';
 import { groupNotFound, topicNotFound } from '../../core/metadata/metadata.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
-import type { LiteTopics } from '../lite/lite-topics.ts';
 import type { QueueOwnership } from '../pull/queue-ownership.ts';
 import type { DeliveryPlan, PlanOptions } from './delivery-plan.ts';
 import { type DueWindow, FIRST_WINDOW } from './due-window.ts';
+import { IdlePolls, type IdlePollsOptions } from './idle-polls.ts';
 import type { PlannedPoll } from './planned-poll.ts';
 import type { Poll } from './poll.ts';
 import { type Findings, noFindings, PollPass } from './poll-pass.ts';
@@ -45,7 +45,7 @@ export interface PopDispatcherOptions extends RoundDeliveryOptions {
   readonly windows: LruCache<string, DueWindow>;
   readonly suspects: Suspects;
   readonly ownership: Pick<QueueOwnership, 'giveBackIfSilent'>;
-  readonly lite: Pick<LiteTopics, 'orderKeysFor'>;
+  readonly lite: IdlePollsOptions['lite'];
   /** Called when no poll waits any more. */
   readonly onIdle: () => void;
 }
@@ -71,6 +71,7 @@ export class PopDispatcher {
   readonly #scan: RecordScan;
   readonly #delivery: RoundDelivery;
   readonly #stopped: StoppedPolls;
+  readonly #idle: IdlePolls;
   readonly #polls = new Set<Poll>();
   /** The latest poll of each attempt. A client that repeats an attempt has abandoned its earlier polls. */
   readonly #latestByName = new Map<string, Poll>();
@@ -94,11 +95,13 @@ export class PopDispatcher {
     this.#scan = new RecordScan(context.replica, context.clock);
     this.#delivery = new RoundDelivery(context, options, (poll) => this.#latestOf(poll));
     this.#stopped = new StoppedPolls(context, options.topic);
+    this.#idle = new IdlePolls(context.state, options);
   }
 
   add(poll: Poll): void {
     this.#polls.add(poll);
     this.#unchecked.add(poll);
+    this.#idle.activate(poll);
     if (poll.request.attemptId !== '') this.#latestByName.set(poll.name, poll);
     this.wake();
   }
@@ -106,6 +109,7 @@ export class PopDispatcher {
   remove(poll: Poll): void {
     this.#polls.delete(poll);
     this.#unchecked.delete(poll);
+    this.#idle.remove(poll);
     if (this.#latestOf(poll) === poll) this.#latestByName.delete(poll.name);
     this.#endIfIdle();
   }
@@ -227,7 +231,7 @@ export class PopDispatcher {
       suspects: this.#options.suspects,
       isLocked: (queueId, at) => locks.isLocked(this.#keyOf(queueId, at)),
     });
-    const plans = this.#plan(polls, survey, group);
+    const plans = this.#plan(polls, pass.isFirstRound, survey, group);
     return { term, topic, group, survey, gateRetryInMs: retryInMs, ...plans };
   }
 
@@ -286,18 +290,20 @@ export class PopDispatcher {
     return PULL_LIMITS.recheckMs;
   }
 
-  #plan(polls: readonly Poll[], survey: QueueSurvey, group: GroupConfig) {
+  #plan(next: readonly Poll[], isFirstRound: boolean, survey: QueueSurvey, group: GroupConfig) {
     const planned: PlannedPoll[] = [];
     const unread: UnreadMessage[] = [];
     const findings = noFindings();
     const round = new RoundPlanner(this.#context, this.#options, group, survey.views);
     // An empty answer has to wait for the wide window.
     const mayEnd = !survey.hasBacklog || this.#window.isWide;
-    const found = new Set<Poll>();
-    let [pollCount, sizeBytes, passedCount] = [0, 0, 0];
-    for (const poll of polls) {
-      if (sizeBytes >= STEPS.sizeBytesMax || passedCount >= STEPS.passedMax) break;
-      if (!survey.views.some(mayDeliver)) break;
+    const [found, empty] = [new Set<Poll>(), new Set<Poll>()];
+    const chosen = isFirstRound ? this.#idle.worthPlanning(survey.views, empty) : null;
+    let [pollCount, pickedCount, sizeBytes, passedCount, isCut] = [0, 0, 0, 0, false];
+    for (const poll of chosen ?? next) {
+      isCut = pollCount >= STEPS.pollsMax || pickedCount >= STEPS.wantedMax;
+      isCut ||= sizeBytes >= STEPS.sizeBytesMax || passedCount >= STEPS.passedMax;
+      if (isCut || !survey.views.some(mayDeliver)) break;
       pollCount++;
       if (poll.isGone) continue;
       if (this.#latestOf(poll) !== poll || this.#delivery.isPaused(poll)) {
@@ -306,6 +312,7 @@ export class PopDispatcher {
       }
       const matcher = this.#options.matcherOf(poll);
       const plan = round.plan(poll, this.#planOptions(poll, matcher, planned.length));
+      if (plan?.picks.length === 0) empty.add(poll);
       if (plan !== null && this.#noteClaims(plan)) findings.isLeaving = true;
       const isFilled = plan?.picks.filter(({ again }) => again !== null).length === poll.countMax;
       findings.isFilled ||= isFilled;
@@ -319,14 +326,18 @@ export class PopDispatcher {
       }
       for (const unit of plan.unread) unread.push({ matcher, unit });
       for (const set of [found, this.#found, this.#unchecked]) set.add(poll);
+      this.#idle.activate(poll);
       poll.onFound();
       if (plan.nextOffsets.size > 0) planned.push({ poll, plan, messages: [], queues: [] });
+      pickedCount += plan.picks.length;
       sizeBytes += plan.sizeBytes;
       passedCount += plan.unread.length;
       for (const count of plan.passedCounts.values()) passedCount += count;
     }
     findings.isWithholding = round.isWithholding;
     findings.isBusy = found.size > 0;
+    // If the chosen polls were too many, the pass goes on with all.
+    if (chosen !== null) pollCount = isCut ? 0 : Infinity;
     if (survey.views.some(mayDeliver)) return { planned, unread, findings, pollCount };
     // The polls that were empty before need not be visited, however many they are.
     for (const poll of this.#unchecked) if (!found.has(poll)) this.#onNothingFound(poll);
@@ -354,6 +365,7 @@ export class PopDispatcher {
   #onNothingFound(poll: Poll, why: 'empty' | 'stopped' = 'empty'): void {
     if (why === 'empty') this.#unchecked.delete(poll);
     else this.#unchecked.add(poll);
+    this.#idle.file(poll);
     poll.onNothingFound(why);
   }
 

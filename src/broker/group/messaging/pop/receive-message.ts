@@ -20,7 +20,13 @@ import { LEADER_SHARES, CONSUME_LIMITS as LIMITS, STEPS } from '../../../common/
 import { NAME_LIMITS } from '../../../common/limits/metadata.ts';
 import { knownEndIn, logEndOf } from '../../../common/log-ends.ts';
 import { checkGroupName, checkTopicName, liteHomeOf, quoted } from '../../../common/names.ts';
-import { deliveryMarkAt, issuerSuffixOf, withCrashCount } from '../../../common/receipt-handle.ts';
+import {
+  deliveryMarkAt,
+  issuerSuffixOf,
+  numberOf,
+  termOf,
+  withCrashCount,
+} from '../../../common/receipt-handle.ts';
 import { inSteps } from '../../../common/slices.ts';
 import { type Matcher, Matchers } from '../../core/consume/matcher.ts';
 import { SharingMatchers } from '../../core/consume/sharing-matcher.ts';
@@ -281,6 +287,13 @@ export class ReceiveMessage {
     const dispatchers = this.#dispatchers.get(topic);
     dispatchers?.delete(group);
     if (dispatchers?.size === 0) this.#dispatchers.delete(topic);
+  }
+
+  /** @returns a test for the delivery ids that exist now */
+  issuedSoFar(): (deliveryId: string) => boolean {
+    const term = this.#context.proposer.requireTerm();
+    const lastNumber = this.#shiftIn(term) + this.#deliveryCount;
+    return (deliveryId) => termOf(deliveryId) !== term || numberOf(deliveryId) <= lastNumber;
   }
 
   /** Ids are unique across all consumer groups and terms: one leader per term, one counter per leader. */

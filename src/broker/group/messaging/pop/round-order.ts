@@ -53,6 +53,10 @@ export class RoundOrder {
     }
   }
 
+  get readyCount(): number {
+    return this.#before.ready.length;
+  }
+
   /** A consumer may subscribe to thousands of message groups, and thousands of others may be waiting. */
   #waitingAmong(only: ReadonlySet<number>): readonly WaitingMessages[] {
     const isFewer = only.size <= this.#before.ready.length + this.#waiting.size;

@@ -100,14 +100,11 @@ export class Suspects {
     else this.#alone.delete(key);
   }
 
-  /** @param left deliveries of a client that is gone, which has `leftCount` in all */
-  noteGone(left: readonly InFlight[], leftCount: number): void {
-    const nowMs = this.#context.time.nowMs();
-    for (const each of left) {
-      if (this.#isOrphan(each) || this.#isOutlived(each, nowMs)) continue;
-      if (this.#isOnlyRemainder(each, () => leftCount)) this.noteAlone(each, true);
-      this.#orphans.set(deliveryKeyOf(each), true);
-    }
+  /** @param left a delivery of a client that is gone. @param leftCount all of those, counted to two */
+  noteGone(left: InFlight, leftCount: number): void {
+    if (this.#isOrphan(left) || this.#isOutlived(left, this.#context.time.nowMs())) return;
+    if (this.#isOnlyRemainder(left, () => leftCount)) this.noteAlone(left, true);
+    this.#orphans.set(deliveryKeyOf(left), true);
   }
 
   /** @returns null while that depends on a sign of life that may still come */

@@ -31,14 +31,17 @@ export class ClientRows {
     this.#open = open;
   }
 
-  /** In no order, and valid until the next entry is applied. Those of a deleted topic are included until they are purged. */
+  /**
+   * In no order. Those of a deleted topic are included until they are purged. A reader may pause while entries are applied: it
+   * then misses none that stays, but may get one that has ended, or one twice.
+   */
   *deliveriesTo(clientId: string): Generator<QueueDelivery> {
     for (const key of (this.#keys ?? this.#load()).get(clientId) ?? []) {
       const row = this.#overlay.get(key);
-      if (row === null) continue;
+      const run = row && runOf(key, row);
+      if (run?.shared.clientId !== clientId) continue;
       const { group, queueId, topicNumber } = keyOf(suffixIn(key));
-      for (const inFlight of membersOf(runOf(key, row)))
-        yield { group, topicNumber, queueId, inFlight };
+      for (const inFlight of membersOf(run)) yield { group, topicNumber, queueId, inFlight };
     }
   }
 
