@@ -11,6 +11,12 @@ const purlOf = (name, version) => `pkg:npm/${name.replace('@', '%40')}@${version
 
 /** @param inputsByFile for each shipped file, the paths of the files that are bundled in it */
 export function writeBillOfMaterials(target, inputsByFile) {
+  const bill = billOf(writeNotices(target, inputsByFile));
+  writeFileSync(join(target, 'bom.cdx.json'), `${JSON.stringify(bill, null, 2)}\n`);
+}
+
+/** @returns for the folder of each bundled package, the shipped files that have it */
+export function writeNotices(target, inputsByFile) {
   const filesByFolder = new Map();
   for (const [file, inputs] of Object.entries(inputsByFile)) {
     const folders = inputs.flatMap(
@@ -21,8 +27,7 @@ export function writeBillOfMaterials(target, inputsByFile) {
   }
   const notices = [...filesByFolder.keys()].sort().map(noticeOf);
   writeFileSync(join(target, 'THIRD-PARTY-NOTICES.txt'), `${notices.join('\n\n')}\n`);
-  const bill = billOf(filesByFolder);
-  writeFileSync(join(target, 'bom.cdx.json'), `${JSON.stringify(bill, null, 2)}\n`);
+  return filesByFolder;
 }
 
 function noticeOf(folder) {

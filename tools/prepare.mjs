@@ -1,8 +1,9 @@
 // Makes the programs for a package: for `npm pack` and for installations from a git URL or a folder. Compiles
 // the programs and what they import, so that tests and their fixtures stay out.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { basename } from 'node:path';
+import { writeDeclarations } from './declarations.mjs';
 
 const { env } = process;
 /** npm clones a git URL into a temporary folder, installs the dependencies there, and packs that. */
@@ -32,7 +33,7 @@ async function makePackage() {
   rmSync('dist.new', { recursive: true, force: true });
   run('tools/embed-proto.mjs');
   await compileEntryPoints();
-  makeTypes();
+  writeDeclarations(['src/bin/library.ts', 'src/bin/testing.ts'], 'dist.new');
   // Compiled into another folder, so that servers running from `dist` lack their files only briefly.
   rmSync('dist', { recursive: true, force: true });
   renameSync('dist.new', 'dist');
@@ -51,23 +52,6 @@ async function compileEntryPoints() {
     const needed = await compile(sources, { outdir: 'dist.new', sourcemap: false });
     sources = [...new Set(needed)].filter((source) => !compiled.has(source));
   }
-}
-
-/** Declarations for the two libraries only. */
-function makeTypes() {
-  run('node_modules/typescript/bin/tsc', '-p', 'tsconfig.package.json');
-  for (const name of ['library', 'testing']) keepTypes(`src/bin/${name}.ts`);
-  rmSync('dist.types', { recursive: true, force: true });
-}
-
-/** Copies the declarations of a module and of all that they import. */
-function keepTypes(source) {
-  const path = source.replace(/\.ts$/, '.d.ts');
-  if (existsSync(join('dist.new', path))) return;
-  const text = readFileSync(join('dist.types', path), 'utf8');
-  writeFileSync(join('dist.new', path), text);
-  for (const [, other] of text.matchAll(/from '(\.[^']+)'/g))
-    keepTypes(join(dirname(source), other));
 }
 
 /** In a fresh clone. The options undo those of the installation that this may be a part of. */

@@ -88,5 +88,6 @@ export function cellsOf({ seed, seconds, isTogether }: GridShape): readonly Grid
   add('mix-machines', [], ['machines'], 3);
   add('mix-bank', ['power-one', 'power-all', 'partition'], ['bank'], 3);
   add('mix-overload', ['overload'], ['queue', 'ordered', 'offsets', 'admin'], 3);
+  add('mix-own-client', ['kill', 'partition', 'client-cut', 'replace'], ['own-client'], 3);
   return cells;
 }

@@ -20,6 +20,7 @@ export const WORKLOADS = [
   'sites',
   'bank',
   'machines',
+  'own-client',
 ] as const;
 /** Each of these has its own checkers or kind of cluster. */
 export const LONE_WORKLOADS: readonly string[] = ['moves', 'sites', 'bank', 'machines'];

@@ -49,9 +49,20 @@ export const LONG_AFTER_CHANGES: readonly ChangeRule[] = [
       'docs/examples/node/',
       'src/bin/',
       'test/interop/deployment/install.',
-      ...['bill', 'build', 'bundle', 'compile', 'embed', 'prepare'].map((name) => `tools/${name}`),
+      ...['bill', 'build', 'bundle', 'compile', 'declarations', 'embed', 'prepare'].map(
+        (name) => `tools/${name}`,
+      ),
     ],
     tests: ['dist/test/interop/deployment/install.long.'],
+  },
+  {
+    changes: [
+      'src/client/messaging/',
+      'src/node/library/',
+      'tools/declarations',
+      'tools/pack-client',
+    ],
+    tests: ['dist/test/interop/deployment/client-package.long.'],
   },
   {
     // Formats and requests.

@@ -17,6 +17,7 @@ export type BatchHandler<T extends Topic = string> = (
   messages: readonly ReceivedMessage<T>[],
 ) => unknown;
 
+/** @internal */
 export interface ConsumerOptions {
   readonly feeds: readonly Omit<FeedOptions, 'signal' | 'onDeliveries' | 'onRefusal'>[];
   readonly concurrency: number;
@@ -52,6 +53,7 @@ export class Consumer implements AsyncDisposable {
   #onIdle: (() => void) | null = null;
   #refusal: { readonly error: unknown } | null = null;
 
+  /** @internal */
   constructor(options: ConsumerOptions) {
     const signal = sharedSignalOf(this.#stopping.signal);
     const onDeliveries = (deliveries: readonly Delivery[]): void => this.#take(deliveries);
@@ -267,7 +269,7 @@ export class Consumer implements AsyncDisposable {
   }
 }
 
-/** A body that fails its schema counts as a failure of its handler, which never sees it. */
+/** A body that fails its schema counts as a failure of its handler, which never sees it. @internal */
 export async function validOf(
   deliveries: readonly Delivery[],
   report: (error: MessagingError) => void,

@@ -2,11 +2,12 @@
 import type { Clock } from '../../io/clock.ts';
 import { pause } from '../../io/pause.ts';
 import { LITE_ACTION } from '../../protocol/grpc-v2/enums.ts';
+import type { WireMessage } from '../../protocol/grpc-v2/types.ts';
 import { Delivery } from './delivery.ts';
-import { Inbox, type InboxOptions } from './inbox.ts';
-import { CONSUMERS, POLLS } from './limits.ts';
+import { Inbox, type InboxOptions, type Poll } from './inbox.ts';
+import { CALLS, CONSUMERS, POLLS } from './limits.ts';
 import { isTransient, MessagingError } from './messaging-error.ts';
-import type { Routes } from './routes.ts';
+import { expectMessagingError, type Routes } from './routes.ts';
 import { nameOf, type Topic } from './typed-topics.ts';
 
 export interface FeedOptions extends Omit<InboxOptions, 'topic' | 'onLiteLost'> {
@@ -14,6 +15,7 @@ export interface FeedOptions extends Omit<InboxOptions, 'topic' | 'onLiteLost'> 
   readonly liteTopics: readonly string[] | undefined;
   readonly routes: Routes;
   readonly clock: Clock;
+  readonly newId: () => string;
   readonly signal: AbortSignal;
   /** Called when a poll has ended, and when there are new broker groups to poll. */
   readonly onDeliveries: (deliveries: readonly Delivery[]) => void;
@@ -114,30 +116,33 @@ export class Feed {
   }
 
   async #poll(source: Source, count: number): Promise<void> {
-    const { onDeliveries, signal, topic, ...filter } = this.#options;
+    const { newId, onDeliveries, signal, topic, ...filter } = this.#options;
     const { brokerGroup } = source;
     const { invisibleMs, waitMs } = POLLS;
-    const origin = { inbox: this.#inbox, topic, brokerGroup, decidesOnce: true };
-    let deliveries: readonly Delivery[] = [];
+    const poll = { ...filter, brokerGroup, count, invisibleMs, waitMs, attemptId: newId() };
+    let messages: readonly WireMessage[] = [];
     source.openCount++;
     source.askedCount += count;
     try {
-      const { messages } = await this.#inbox.poll({
-        ...filter,
-        brokerGroup,
-        count,
-        invisibleMs,
-        waitMs,
-        signal,
-      });
-      deliveries = messages.map((message) => new Delivery(message, origin));
+      ({ messages } = await this.#inbox.poll({ ...poll, signal }));
     } catch (error) {
-      await this.#recover(error);
+      if (signal.aborted) messages = await this.#reclaim(poll);
+      else await this.#recover(error);
     }
     source.openCount--;
     source.askedCount -= count;
-    source.last = deliveries.length === 0 ? 'nothing' : deliveries.length < count ? 'some' : 'all';
-    onDeliveries(deliveries);
+    source.last = messages.length === 0 ? 'nothing' : messages.length < count ? 'some' : 'all';
+    const origin = { inbox: this.#inbox, topic, brokerGroup, decidesOnce: true };
+    onDeliveries(messages.map((message) => new Delivery(message, origin)));
+  }
+
+  /** The answer to a cancelled poll may have been on its way. Its messages would stay invisible, and lose an attempt. */
+  async #reclaim(poll: Poll): Promise<readonly WireMessage[]> {
+    const { clock, routes } = this.#options;
+    if (routes.known(this.#inbox.topic)?.hasExtras !== true) return [];
+    const deadlineAtMs = clock.monotonicMs() + CALLS.attemptMsMax;
+    const end = await this.#inbox.poll({ ...poll, waitMs: 0, deadlineAtMs }).catch(expectMessagingError);
+    return end instanceof MessagingError ? [] : end.messages;
   }
 
   async #recover(error: unknown): Promise<void> {

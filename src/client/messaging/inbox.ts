@@ -13,7 +13,6 @@ import { type Command, Session } from './session.ts';
 export interface InboxOptions extends Pick<Subscription, 'topic' | 'group' | 'tag' | 'sql'> {
   readonly routes: Routes;
   readonly clock: Clock;
-  readonly newId: () => string;
   /** The id of its session, if it needs one. */
   readonly clientId: string;
   /** Set for a consumer of lite topics. It hears of each that another consumer has taken. */
@@ -26,6 +25,10 @@ export interface Poll extends Pick<Subscription, 'tag' | 'sql' | 'signal'> {
   readonly invisibleMs: number;
   /** Absent: the broker asks all broker groups in turn. */
   readonly brokerGroup?: string;
+  /** A poll that repeats the id of another gets the deliveries whose answer was lost. */
+  readonly attemptId: string;
+  /** Monotonic. */
+  readonly deadlineAtMs?: number;
 }
 
 /** What names a delivery. */
@@ -82,15 +85,14 @@ export class Inbox {
   async poll(
     poll: Poll,
   ): Promise<{ readonly messages: readonly WireMessage[]; readonly brokerGroup: string }> {
-    const { newId, onLiteLost, routes } = this.#options;
-    const { brokerGroup, signal, waitMs } = poll;
+    const { onLiteLost, routes } = this.#options;
+    const { brokerGroup, deadlineAtMs, signal, waitMs } = poll;
     const request = {
       group: this.#names.group,
       filterExpression: filterOf(poll),
       invisibleDuration: msToWireTime(poll.invisibleMs),
       longPollingTimeout: msToWireTime(waitMs),
-      // A retry with the same attempt id returns the deliveries whose answer was lost.
-      attemptId: newId(),
+      attemptId: poll.attemptId,
       ...(brokerGroup !== undefined && { isForOneGroup: true }),
     };
     const stays = brokerGroup === undefined ? undefined : 'always';
@@ -102,7 +104,7 @@ export class Inbox {
       waitMs,
       stays,
     } as const;
-    return routes.call({ ...course }, async (channel, given, place) => {
+    return routes.call({ ...course, deadlineAtMs }, async (channel, given, place) => {
       const route = routes.known(this.topic);
       const needsSession = onLiteLost !== undefined || route?.hasExtras === false;
       const limits = needsSession ? await this.#session.enter(channel, given) : given;

@@ -56,6 +56,7 @@ export interface OpenTelemetry {
   };
 }
 
+/** @internal */
 export interface MessagingOptions extends Omit<RoutesOptions, 'onContact' | 'onLeader'> {
   readonly clientId: string;
   readonly newId: () => string;
@@ -68,6 +69,7 @@ export interface MessagingOptions extends Omit<RoutesOptions, 'onContact' | 'onL
   readonly hasWideLimits?: boolean | undefined;
 }
 
+/** @internal */
 export type ClientTarget = Pick<
   MessagingOptions,
   'seeds' | 'timeoutMs' | 'brokerGroup' | 'hasWideLimits'
@@ -82,7 +84,6 @@ export interface ClientEvents {
   error: [error: MessagingError];
 }
 
-/** What the commands need beyond an application. */
 export interface SendOptions extends Abortable {
   /** @internal */
   readonly messageId?: string;
@@ -112,6 +113,7 @@ export class MessagingClient extends EventEmitter<ClientEvents> implements Async
   #sessionCount = 0;
   #closing: Promise<void> | null = null;
 
+  /** @internal */
   constructor(options: MessagingOptions) {
     super();
     this.#options = options;
@@ -199,6 +201,7 @@ export class MessagingClient extends EventEmitter<ClientEvents> implements Async
       waitMs: Number(options.waitMs ?? POLLS.waitMs),
       invisibleMs: options.invisibleMs ?? POLLS.invisibleMs,
       signal: shared(options),
+      attemptId: this.#options.newId(),
     });
     const origin = { inbox, topic, brokerGroup, decidesOnce: false };
     const all = messages.map((message) => new Delivery(message, origin));

@@ -42,7 +42,7 @@ export interface Course {
   /** An attempt may have taken effect. */
   isInDoubt?: boolean;
   /** Monotonic. */
-  deadlineAtMs?: number;
+  deadlineAtMs?: number | undefined;
   /** How long the broker may keep each attempt waiting on purpose. */
   readonly waitMs?: number;
   readonly signal?: AbortSignal | undefined;

@@ -13,6 +13,7 @@ export type Decision = 'commit' | 'rollback' | 'later';
 
 const DECISIONS: readonly Decision[] = ['commit', 'rollback', 'later'];
 
+/** @internal */
 export interface TransactionAnswersOptions {
   readonly clock: Clock;
   readonly clientId: string;
@@ -26,6 +27,7 @@ export interface TransactionAnswersOptions {
   readonly report: (error: MessagingError) => void;
 }
 
+/** @internal */
 export class TransactionAnswers {
   readonly #options: TransactionAnswersOptions;
   readonly #session: Session;

@@ -34,7 +34,7 @@ export interface SecurityOptions {
   readonly tls?: boolean;
 }
 
-/** @throws TypeError */
+/** @throws TypeError @internal */
 export function signerOf({ credentials: given }: SecurityOptions, clock: Clock): Signer {
   if (given == null) return () => ({});
   const textOf = (name: string): string => {
@@ -55,7 +55,7 @@ export function signerOf({ credentials: given }: SecurityOptions, clock: Clock):
   return () => signedHeaders({ user, secret }, clock.wallMs());
 }
 
-/** The TLS credentials of grpc-js cannot reach a node by its IP address on Node 26. @throws TypeError */
+/** The TLS credentials of grpc-js cannot reach a node by its IP address on Node 26. @throws TypeError @internal */
 export function channelCredentialsOf(options: SecurityOptions, clock: Clock): ChannelCredentials {
   const { ca, tls } = options;
   const cert = options.cert ?? undefined;

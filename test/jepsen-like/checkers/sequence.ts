@@ -89,6 +89,8 @@ function pollOrder(
   for (const receive of receives) {
     // There the order is that of message groups, and messages of a queue overtake each other.
     if (receive.workload === 'message-groups') continue;
+    // Its polls overlap, and the history has only the calls of its handlers.
+    if (receive.workload === 'own-client') continue;
     const group = `${receive.action.group} ${receive.action.topic}`;
     groups.set(group, [...(groups.get(group) ?? []), receive]);
   }

@@ -8,6 +8,7 @@ import { messageGroupsWorkload } from './message-groups.ts';
 import { movesWorkload } from './moves.ts';
 import { officialWorkload } from './official.ts';
 import { offsetsWorkload } from './offsets.ts';
+import { ownClientWorkload } from './own-client.ts';
 import {
   classicWorkload,
   idempotentWorkload,
@@ -25,7 +26,7 @@ const ALL: readonly Workload[] = [
   ...[queueWorkload, orderedWorkload, idempotentWorkload, offsetsWorkload],
   ...[largeWorkload, adminWorkload, officialWorkload, laggardWorkload, namesakesWorkload],
   ...[messageGroupsWorkload, remindersWorkload, transactionsWorkload, classicWorkload],
-  ...[movesWorkload, sitesWorkload, bankWorkload, machinesWorkload],
+  ...[movesWorkload, sitesWorkload, bankWorkload, machinesWorkload, ownClientWorkload],
 ];
 
 export function workloadNamed(name: WorkloadName): Workload {
