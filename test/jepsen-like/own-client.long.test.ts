@@ -8,7 +8,9 @@ import { checkMessages } from './checkers/messages.ts';
 import { readEvidence } from './history/evidence.ts';
 import { anomaliesOf, cell, leader } from './smoke-cell.ts';
 
-test('our own client loses, repeats and reorders nothing under faults', { timeout: 400_000 }, async (t) => {
+test('our own client loses, repeats and reorders nothing under faults', {
+  timeout: 280_000,
+}, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'mq-raft-jepsen-own-client-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   const kill = { kind: 'kill', target: leader, downMs: 2_000 } as const;

@@ -141,7 +141,9 @@ export class Feed {
     const { clock, routes } = this.#options;
     if (routes.known(this.#inbox.topic)?.hasExtras !== true) return [];
     const deadlineAtMs = clock.monotonicMs() + CALLS.attemptMsMax;
-    const end = await this.#inbox.poll({ ...poll, waitMs: 0, deadlineAtMs }).catch(expectMessagingError);
+    const end = await this.#inbox
+      .poll({ ...poll, waitMs: 0, deadlineAtMs })
+      .catch(expectMessagingError);
     return end instanceof MessagingError ? [] : end.messages;
   }
 

@@ -24,7 +24,8 @@ interface Sent {
 function scene(groups = ['a']) {
   const clock = new ManualClock();
   const sent: Sent[] = [];
-  const polls: { readonly address: string; readonly count: number; give(count: number): void }[] = [];
+  const polls: { readonly address: string; readonly count: number; give(count: number): void }[] =
+    [];
   const acks: number[] = [];
   const script = { answer: (_: Sent): Status | Promise<Status> => OK };
   const brokerGroups = groups.map((name) => {
@@ -34,7 +35,13 @@ function scene(groups = ['a']) {
   const channelTo = (address: string) => ({
     async call(method: string, request: Buffer & { readonly entries: readonly object[] }) {
       if (method === 'queryRoute')
-        return { status: OK, messageQueues: [{}], brokerGroups, fixedQueueCount: 0, batchSizeMax: 1_024 };
+        return {
+          status: OK,
+          messageQueues: [{}],
+          brokerGroups,
+          fixedQueueCount: 0,
+          batchSizeMax: 1_024,
+        };
       if (method === 'ackMessage') acks.push(request.entries.length);
       if (method !== 'sendMessage') return { status: OK, entries: [] };
       const { messages } = METHODS[method]!.requestDeserialize(request) as SendMessageRequest;
@@ -44,7 +51,12 @@ function scene(groups = ['a']) {
     },
     collect: (_: string, { batchSize }: { readonly batchSize: number }) =>
       new Promise((resolve) => {
-        const message = { userProperties: {}, body: Buffer.from('x'), systemProperties: null, topic: null };
+        const message = {
+          userProperties: {},
+          body: Buffer.from('x'),
+          systemProperties: null,
+          topic: null,
+        };
         const give = (count: number) => resolve(Array(count).fill({ status: OK, message }));
         polls.push({ address, count: batchSize, give });
       }),
@@ -72,16 +84,24 @@ function scene(groups = ['a']) {
 
 test('the sends of a turn go to the leader in one request, whatever their message groups', async () => {
   const { ends, send, sent } = scene();
-  const sends = Array.from({ length: 100 }, (_, at) => send('x', at < 50 && { messageGroup: `g${at % 10}` }));
+  const sends = Array.from({ length: 100 }, (_, at) =>
+    send('x', at < 50 && { messageGroup: `g${at % 10}` }),
+  );
   deepEqual(new Set(await ends(sends)), new Set(['ok']));
-  deepEqual(sent.map(({ address, ids }) => [address, ids.length]), [['a:2', 100]]);
+  deepEqual(
+    sent.map(({ address, ids }) => [address, ids.length]),
+    [['a:2', 100]],
+  );
 });
 
 test('the client follows the leader that an answer names', async () => {
   const { ends, script, send, sent } = scene();
   script.answer = () => ({ ...OK, leader: 'n3' });
   for (const body of 'xy') await ends([send(body)]);
-  deepEqual(sent.map(({ address }) => address), ['a:2', 'a:3']);
+  deepEqual(
+    sent.map(({ address }) => address),
+    ['a:2', 'a:3'],
+  );
 });
 
 test('a message group has one part on its way, and the next carries all that has waited', async () => {
@@ -93,7 +113,10 @@ test('a message group has one part on its way, and the next carries all that has
     await clock.advanceSettling(1);
   }
   await ends(sends, 100);
-  deepEqual(sent.map(({ bodies }) => bodies), [['1'], ['2', '3']]);
+  deepEqual(
+    sent.map(({ bodies }) => bodies),
+    [['1'], ['2', '3']],
+  );
 });
 
 test('after a refusal as busy it waits, ever longer, and asks the leader again until its deadline', async () => {
@@ -111,7 +134,13 @@ test('after a refusal as busy it waits, ever longer, and asks the leader again u
 test('a send in doubt stays in its broker group with its id, also when it is regrouped', async () => {
   const { ends, script, send, sent } = scene(['a', 'b']);
   script.answer = ({ bodies }) => (sent.length <= 3 ? TIMEOUT : bodies.includes('') ? EMPTY : OK);
-  deepEqual(await ends(['1', '', '3', '4'].map((body) => send(body)), 1_000), ['ok', 'refused', 'ok', 'ok']);
+  deepEqual(
+    await ends(
+      ['1', '', '3', '4'].map((body) => send(body)),
+      1_000,
+    ),
+    ['ok', 'refused', 'ok', 'ok'],
+  );
   equal(new Set(sent.map(({ address }) => address[0])).size, 1);
   deepEqual(new Set(sent.flatMap(({ ids }) => ids)), new Set(sent[0]?.ids));
 });
@@ -150,11 +179,17 @@ test('a consumer polls the leaders of all broker groups, and acknowledges a turn
   const { acks, clock, mq, polls } = scene(['a', 'b']);
   mq.consume({ topic: 't', group: 'g', concurrency: 200 }, () => {});
   await clock.advanceSettling(0);
-  deepEqual(polls.map(({ address, count }) => `${address} ${count}`), ['a:2 100', 'b:2 100']);
+  deepEqual(
+    polls.map(({ address, count }) => `${address} ${count}`),
+    ['a:2 100', 'b:2 100'],
+  );
   polls[0]?.give(100);
   await clock.advanceSettling(0);
   deepEqual(acks, [100]);
-  deepEqual(polls.slice(2).map(({ address, count }) => `${address} ${count}`), ['a:2 150', 'a:2 150']);
+  deepEqual(
+    polls.slice(2).map(({ address, count }) => `${address} ${count}`),
+    ['a:2 150', 'a:2 150'],
+  );
 });
 
 test('a slow consumer polls for no more than it has handlers free', async () => {
@@ -163,5 +198,8 @@ test('a slow consumer polls for no more than it has handlers free', async () => 
   await clock.advanceSettling(0);
   polls[0]?.give(3);
   await clock.advanceSettling(1_000);
-  deepEqual(polls.map(({ count }) => count), [4, 1]);
+  deepEqual(
+    polls.map(({ count }) => count),
+    [4, 1],
+  );
 });

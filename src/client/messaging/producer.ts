@@ -222,8 +222,7 @@ export class Producer {
       const owner = ownerOf(route, first);
       const { name: brokerGroup } = owner ?? this.#options.routes.anyOf(route.brokerGroups);
       // Every node passes a send on to the owner of its queue, which recognises a retry.
-      const stays =
-        route.fixedQueueCount === 0 && first.messageGroup === undefined ? 'inDoubt' : undefined;
+      const stays = owner === null || route.brokerGroups.length === 1 ? 'inDoubt' : undefined;
       const sizeBytes = sizeOf(sends);
       let request = requests.findLast(
         ({ course }) => course.brokerGroup === brokerGroup && course.stays === stays,

@@ -3,7 +3,12 @@
  * share requests and wait behind each other. The consumers must get every acknowledged message without a restart.
  */
 import { crc32 } from '../../../src/base/crc32.ts';
-import { connect, type MessagingClient, MessagingError, type ReceivedMessage } from '../../../src/bin/library.ts';
+import {
+  connect,
+  type MessagingClient,
+  MessagingError,
+  type ReceivedMessage,
+} from '../../../src/bin/library.ts';
 import { Prng } from '../../prng.ts';
 import type { Action, Outcome } from '../history/operation.ts';
 import { bodyFor, readBody } from './body.ts';
@@ -31,24 +36,46 @@ export const ownClientWorkload: Workload = {
   prepare: (context) => makeTopic(context, NAME, NAME, 4),
   run: async (context) => {
     const scene = { ...context, acknowledged: new Set<string>(), handled: new Set<string>() };
-    const clients = context.grpcEndpoints.slice(0, 3).map((endpoint) => connect(endpoint).on('error', () => {}));
+    const clients = context.grpcEndpoints
+      .slice(0, 3)
+      .map((endpoint) => connect(endpoint).on('error', () => {}));
     try {
       const consumers = clients.map((mq, at) =>
-        mq.consume({ topic: NAME, group: GROUP }, (message) => handle(scene, `${NAME}-consumer${at}`, message)),
+        mq.consume({ topic: NAME, group: GROUP }, (message) =>
+          handle(scene, `${NAME}-consumer${at}`, message),
+        ),
       );
-      const sending = Promise.all(clients.map((mq, at) => produce(scene, mq, `${NAME}-producer${at}`)));
-      await Promise.race([sending.then(() => caughtUp(scene)), ...consumers.map(({ ended }) => ended)]);
+      const sending = Promise.all(
+        clients.map((mq, at) => produce(scene, mq, `${NAME}-producer${at}`)),
+      );
+      await Promise.race([
+        sending.then(() => caughtUp(scene)),
+        ...consumers.map(({ ended }) => ended),
+      ]);
     } finally {
       await Promise.all(clients.map((mq) => mq.close()));
     }
   },
 };
 
-function record({ recorder }: Scene, client: string, startMs: number, error: unknown, action: Action): void {
+function record(
+  { recorder }: Scene,
+  client: string,
+  startMs: number,
+  error: unknown,
+  action: Action,
+): void {
   if (error !== null && !(error instanceof MessagingError)) throw error;
   const outcome: Outcome = error === null ? 'ok' : error.isInDoubt ? 'info' : 'fail';
   const times = { startMs, endMs: recorder.nowMs() };
-  recorder.operation({ workload: NAME, client, ...times, outcome, error: error?.message ?? null, action });
+  recorder.operation({
+    workload: NAME,
+    client,
+    ...times,
+    outcome,
+    error: error?.message ?? null,
+    action,
+  });
 }
 
 async function produce(scene: Scene, mq: MessagingClient, name: string): Promise<void> {
@@ -59,11 +86,25 @@ async function produce(scene: Scene, mq: MessagingClient, name: string): Promise
     const [id, startMs] = [`${name}-${sequence}`, scene.recorder.nowMs()];
     const order = lane < MESSAGE_GROUP_COUNT && { messageGroup: `${name}-group${lane}` };
     const producer = order ? `${order.messageGroup}.${lives[lane]}` : id;
-    const action = { verb: 'send', topic: NAME, producer, messages: [{ id, sequence, ...order }] } as const;
+    const action = {
+      verb: 'send',
+      topic: NAME,
+      producer,
+      messages: [{ id, sequence, ...order }],
+    } as const;
     try {
       const body = bodyFor({ id, producer, sequence }, SIZE_BYTES);
-      const { isDuplicate, physicalOffset, queueId, queueOffset } = await mq.send({ topic: NAME, body, ...order }, { messageId: id });
-      const receipt = { id, queueId: queueId!, queueOffset, physicalOffset: physicalOffset!, duplicate: isDuplicate };
+      const { isDuplicate, physicalOffset, queueId, queueOffset } = await mq.send(
+        { topic: NAME, body, ...order },
+        { messageId: id },
+      );
+      const receipt = {
+        id,
+        queueId: queueId!,
+        queueOffset,
+        physicalOffset: physicalOffset!,
+        duplicate: isDuplicate,
+      };
       scene.acknowledged.add(id);
       record(scene, producer, startMs, null, { ...action, receipts: [receipt] });
     } catch (error) {
@@ -83,12 +124,32 @@ async function produce(scene: Scene, mq: MessagingClient, name: string): Promise
 async function handle(scene: Scene, client: string, message: ReceivedMessage): Promise<void> {
   const { attempt, body, id, queueId, queueOffset } = message;
   const [about, startMs] = [{ topic: NAME, group: GROUP }, scene.recorder.nowMs()];
-  const delivery = { id, queueId, queueOffset, attempt, bodyCrc: crc32(body), intact: readBody(body)?.id === id };
+  const delivery = {
+    id,
+    queueId,
+    queueOffset,
+    attempt,
+    bodyCrc: crc32(body),
+    intact: readBody(body)?.id === id,
+  };
   const heldSinceMs = Math.max(0, startMs - HELD_MS_MAX);
-  record(scene, client, heldSinceMs, null, { verb: 'receive', ...about, deliveries: [delivery], final: false });
+  record(scene, client, heldSinceMs, null, {
+    verb: 'receive',
+    ...about,
+    deliveries: [delivery],
+    final: false,
+  });
   scene.handled.add(id);
-  const error = await message.ack().then(() => null, (failure: unknown) => failure);
-  record(scene, client, startMs, error, { verb: 'ack', ...about, places: [{ queueId, queueOffset }], accepted: [error === null] });
+  const error = await message.ack().then(
+    () => null,
+    (failure: unknown) => failure,
+  );
+  record(scene, client, startMs, error, {
+    verb: 'ack',
+    ...about,
+    places: [{ queueId, queueOffset }],
+    accepted: [error === null],
+  });
 }
 
 async function caughtUp({ acknowledged, handled, recorder }: Scene): Promise<void> {
@@ -96,7 +157,8 @@ async function caughtUp({ acknowledged, handled, recorder }: Scene): Promise<voi
   for (;;) {
     const missing = [...acknowledged].filter((id) => !handled.has(id));
     if (missing.length === 0) return;
-    if (recorder.nowMs() > endMs) throw new Error(`No handler got ${missing.length} messages, such as ${missing[0]}`);
+    if (recorder.nowMs() > endMs)
+      throw new Error(`No handler got ${missing.length} messages, such as ${missing[0]}`);
     await new Promise((resolve) => setTimeout(resolve, SEND_PAUSE_MS));
   }
 }
