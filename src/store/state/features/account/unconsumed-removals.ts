@@ -120,6 +120,12 @@ export function removeCut(
       account.filteredOut += unreadCount;
       continue;
     }
+    // A purge spares nothing, and records the places of deliveries, so it is counted while they exist.
+    if (cut.staying.length === 0) {
+      countMoved(tables, key, account, { passed: range, rewoundCount: 0 }, occasion);
+      deliveryCount += consumerOffsets.dropBefore(key, end);
+      continue;
+    }
     const droppedCount = consumerOffsets.dropBefore(key, end, cut.staying);
     const count =
       unreadCount + droppedCount + waitingCount - consumerOffsets.position(key, min).waitingCount;
