@@ -28,3 +28,12 @@ test('the start of a frame does not hold on to the large buffer that it came in'
   large.fill(0xff);
   deepEqual(splitter.push(Buffer.of(8)), [Buffer.of(0, 0, 0, 2, 7, 8)]);
 });
+
+test('a TLS record is not copied before its frame is complete, though it shares its buffer', () => {
+  const splitter = new FrameSplitter((sizeBytes) => sizeBytes);
+  const record = Buffer.alloc(65_536).subarray(0, 16_384);
+  record.writeUInt32BE(record.length - 3);
+  splitter.push(record);
+  record[4] = 7;
+  equal(splitter.push(Buffer.of(8))[0]?.[4], 7);
+});

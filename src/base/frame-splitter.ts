@@ -80,7 +80,10 @@ export class FrameSplitter {
   }
 }
 
-/** A small part is copied. Otherwise a client that sends byte by byte could make each byte hold a large buffer. */
+/**
+ * A small part is copied. Otherwise a client that sends byte by byte could make each byte hold a large buffer.
+ * A quarter is not small: Node.js 24 reads four TLS records into one buffer.
+ */
 function keptPart(part: Buffer): Uint8Array {
-  return 2 * part.length >= part.buffer.byteLength ? part : new Uint8Array(part);
+  return 4 * part.length >= part.buffer.byteLength ? part : new Uint8Array(part);
 }
