@@ -174,8 +174,9 @@ const BROKER_HEAD = `#!/bin/sh
 
 /** Uses `require`, because an `import` of a built-in module also loads all of its lazy parts. */
 function writeLauncher(program) {
+  const bundle = `../bundles/${basename(program)}`;
   const contents = `import { runBundle } from './code-cache.ts';
-    runBundle(require.resolve('../bundles/${basename(program)}'));`;
+    runBundle(require.resolve('${bundle}'));`;
   const head = [
     program === bin['mq-raft-broker'] ? BROKER_HEAD : '#!/usr/bin/env node',
     "import { createRequire } from 'node:module';",
@@ -184,7 +185,7 @@ function writeLauncher(program) {
   return build({
     ...common,
     stdin: { contents, resolveDir: 'src/node/process' },
-    external: ['../bundles/*'],
+    external: [bundle],
     format: 'cjs',
     banner: { js: head.join('\n') },
     outfile: program,
