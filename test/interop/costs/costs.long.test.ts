@@ -37,8 +37,8 @@ const BOUNDS = {
   'gRPC send': [22_000, 21_500, 2.9, 2.5],
   'gRPC send, each to another topic': [29_000, 22_000, 2.9, 2.5],
   'gRPC send with a delay': [44_000, 25_000, 2.9, 2.5],
-  'gRPC receive and acknowledge in batches': [16_000, 17_000, 4.5, 1.5],
-  'gRPC receive and acknowledge': [28_000, 17_000, 5.9, 2.8],
+  'gRPC receive and acknowledge in batches': [7_900, 8_100, 2.6, 1.5],
+  'gRPC receive and acknowledge': [24_000, 6_000, 5.9, 2.8],
   // One message pays for two entries and for the heartbeats meanwhile, so these bounds have more room.
   'lone gRPC receive and acknowledge': [500_000, 30_000, 200, 90],
   'classic pull of 32': [6_500, 8_500, 4.7, 1.3],
@@ -93,7 +93,7 @@ class GrpcLoads {
   }
 
   receives(name: string, messageCount: number, acksPerRequest = 1): Load {
-    const batchSize = Math.min(messageCount, BURST_SIZE);
+    const batchSize = Math.min(messageCount, Math.max(BURST_SIZE, acksPerRequest));
     const polls = listOf(messageCount / batchSize, () => pollRequest(name, name, { batchSize }));
     const burst = async () => {
       type Element = { message: WireMessage | null };

@@ -37,7 +37,8 @@ export class Runs {
 
   /** The inverse of `shown`; null if the offset was lost in a failover. */
   survivor(shown: number): number | null {
-    for (const { incarnation } of [...this.#ends, { incarnation: this.current }]) {
+    for (let at = 0; at <= this.#ends.length; at++) {
+      const incarnation = this.#ends[at]?.incarnation ?? this.current;
       const local = shown - this.#step * incarnation;
       if (local >= 0 && this.incarnationAt(local) === incarnation) return local;
     }

@@ -40,8 +40,9 @@ export class ShownQueue {
   }
 
   shown(local: Local): ShownOffset {
-    const span = this.#spans.findLast(({ localFirst }) => localFirst <= local);
-    return this.shownIn(span ?? WHOLE_QUEUE, local);
+    let span = WHOLE_QUEUE;
+    for (const each of this.#spans) if (each.localFirst <= local) span = each;
+    return this.shownIn(span, local);
   }
 
   /** The local offset of the first own message at or after the shown one. */
