@@ -1,7 +1,9 @@
 /**
  * `npm run bench -- --overload`: what three brokers do with a multiple of the load that they can carry
- * (docs/testing/benchmarks.md). Each row has a new cluster, and measures its own peak first.
+ * (docs/testing/benchmarks.md). Each row has a new cluster, and measures its own peak.
  */
+import { execFileSync } from 'node:child_process';
+import { cpus } from 'node:os';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { z } from 'zod';
@@ -12,6 +14,7 @@ import { clientOf } from '../test/interop/helpers/audit.ts';
 import { type Owner, owning } from '../test/interop/helpers/owner.ts';
 import type { TestCluster } from '../test/interop/helpers/test-cluster.ts';
 import { THIS_BUILD } from '../test/upgrade/released-program.ts';
+import { prepareProfiles, profiled } from './broker-profiles.ts';
 import { peakResidentBytesOf } from './process-stats.ts';
 import { createTopics, startSecuredCluster } from './secured-cluster.ts';
 
@@ -19,7 +22,7 @@ const ROW_TIMEOUT_MS = 3_600_000;
 const [HEAVY_TOPIC, LIGHT_TOPIC] = ['heavy', 'light'];
 /** What the producers keep open together while the peak is measured, if each has at least one send. */
 const OPEN = { messageCount: 4_096, sizeBytes: 16 * MIB };
-const WARM_UP_MS = 3_000;
+const WARM_UP_MS = 8_000;
 const PEAK_MS = 4_000;
 /** Latency is measured at this share of the peak, for this long. */
 const CALM = { share: 0.1, ms: 1_000 };
@@ -43,7 +46,7 @@ const COLUMNS = {
   'light p99': 10,
 };
 const LEGEND = `
-peak/s: messages a second with a bounded number of open sends
+peak/s: messages a second with a bounded number of open sends, before or after: the higher
 offered: the multiple that the producers managed to write
 goodput: acknowledged within ${PATIENCE_MS} ms, as a share of the peak
 late: stored, but not acknowledged within that time
@@ -62,6 +65,7 @@ const Options = z.object({
   seconds: z.coerce.number().positive(),
   producers: whole,
   build: z.string(),
+  profile: z.string().optional(),
 });
 type Options = z.infer<typeof Options>;
 type Shape = Pick<FloodPlan, 'protocol' | 'bodySizeBytes' | 'batchCount'>;
@@ -76,10 +80,12 @@ export async function measureOverload(): Promise<void> {
     .option('--seconds <seconds>', 'the length of each overload', '60')
     .option('--producers <count>', 'connections, spread over the brokers', '16')
     .option('--build <folder>', 'the dist/src/bin of another build', THIS_BUILD)
+    .option('--profile <folder>', 'for CPU profiles of each overload')
     .parse();
   const parsed = Options.safeParse(command.opts());
   if (!parsed.success) command.error(z.prettifyError(parsed.error));
   const options = parsed.data;
+  if (options.profile !== undefined) prepareProfiles(options.profile);
   printCells(Object.keys(COLUMNS));
   for (const protocol of options.protocols)
     for (const bodySizeBytes of options.sizes)
@@ -96,6 +102,7 @@ async function measure(owner: Owner, shape: Shape, multiple: number, options: Op
   const security = { isEnforced: false, hasTls: false, binFolder: resolve(options.build) };
   const { cluster } = await startSecuredCluster(owner, security);
   await createTopics(cluster, [HEAVY_TOPIC, LIGHT_TOPIC]);
+  separateCores(cluster);
   const { batchCount, bodySizeBytes, protocol } = shape;
   const addresses = cluster.nodes.map((node) => (protocol === 'grpc' ? node.grpc : node.remoting));
   const plan = { ...shape, addresses, topic: HEAVY_TOPIC, producerCount: options.producers };
@@ -111,21 +118,25 @@ async function measure(owner: Owner, shape: Shape, multiple: number, options: Op
   const openCount = Math.min(OPEN.messageCount, OPEN.sizeBytes / bodySizeBytes) / batchCount;
   const hold = (ms: number) => heavy.hold(Math.ceil(openCount / options.producers), ms);
   await hold(WARM_UP_MS);
-  const peak = ((await hold(PEAK_MS)).stored * SECOND_MS) / PEAK_MS;
-  const calm = (ms: number) => heavy.offer(CALM.share * peak, ms);
+  const measurePeak = async () => ((await hold(PEAK_MS)).stored * SECOND_MS) / PEAK_MS;
+  const firstPeak = await measurePeak();
+  const calm = (ms: number) => heavy.offer(CALM.share * firstPeak, ms);
   await calm(CALM.ms);
   const before = await calm(CALM.ms);
   const [firstTerm, earlierCount] = [await termOf(cluster), heavy.storedCount * batchCount];
   const ms = options.seconds * SECOND_MS;
-  const [during, beside] = await Promise.all([
-    heavy.offer(multiple * peak, ms),
-    light.offer(LIGHT.perSecond, ms),
-  ]);
+  const overload = () =>
+    Promise.all([heavy.offer(multiple * firstPeak, ms), light.offer(LIGHT.perSecond, ms)]);
+  const name = [protocol, bodySizeBytes, batchCount, multiple].join('-');
+  const [during, beside] = await (options.profile === undefined
+    ? overload()
+    : profiled(cluster, name, overload));
   await calm(RECOVERY_MS);
   const after = await calm(CALM.ms);
   await heavy.offer(0, PATIENCE_MS);
   const storedCount = await storedCountOf(cluster);
   const lateCount = storedCount - heavy.storedCount * batchCount;
+  const peak = Math.max(firstPeak, await measurePeak());
   const memory = cluster.nodes.map(({ nodeId }) => peakResidentBytesOf(cluster.pidOf(nodeId)));
   const p99Of = (tally: Tally) => (tally.stored === 0 ? 'none' : tally.latencyMs(99).toFixed(0));
   printCells([
@@ -139,6 +150,14 @@ async function measure(owner: Owner, shape: Shape, multiple: number, options: Op
     percentOf(beside.stored, beside.stored + beside.refused + beside.failed + beside.givenUp, 0),
     p99Of(beside),
   ]);
+}
+
+/** The producers' work grows with what they offer. On shared cores it would lower the capacity that is measured. */
+function separateCores(cluster: TestCluster): void {
+  const pin = (pid: number, cores: string) =>
+    execFileSync('taskset', ['--all-tasks', '--pid', '--cpu-list', cores, `${pid}`]);
+  for (const { nodeId } of cluster.nodes) pin(cluster.pidOf(nodeId), `1-${cpus().length - 1}`);
+  pin(process.pid, '0');
 }
 
 async function termOf(cluster: TestCluster): Promise<number> {

@@ -9,7 +9,7 @@ import { Scene } from './scene.ts';
 
 export interface FeaturesPlan {
   readonly roundCount: number;
-  /** Only the cases whose work, name and interface contain this text. */
+  /** Only the cases whose work, name and interface match this regular expression. */
   readonly only: string;
 }
 
@@ -26,7 +26,7 @@ export async function measureFeatures(owner: Owner, plan: FeaturesPlan): Promise
     const count = await round();
     return (1_000 * (scene.cpuMs - beforeMs)) / count;
   };
-  const chosen = CASES.filter((each) => `${titleOf(each)} ${each.via}`.includes(plan.only));
+  const chosen = CASES.filter((each) => new RegExp(plan.only).test(`${titleOf(each)} ${each.via}`));
   const baselines = new Map<Case, () => Promise<Round>>();
   for (const baseline of new Set(chosen.map(baselineOf))) {
     const prepared = await baseline.prepare(
