@@ -8,6 +8,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { owning } from '../test/interop/helpers/owner.ts';
 import { measureFeatures } from './features/features.ts';
 import { printSection, writeSection } from './markdown.ts';
+import { measureNodeClients } from './node-clients.ts';
 import { measureOverload } from './overload.ts';
 import { Comparison, type Plan, STAGES } from './peers/comparison.ts';
 import { SYSTEM_NAMES, startSystems } from './peers/systems.ts';
@@ -58,6 +59,12 @@ const command = new Command('npm run bench --')
       'time each feature instead, or those whose row has this text',
     ).conflicts(['only', 'stages', 'rate', 'scaling']),
   )
+  .addOption(
+    new Option(
+      '--node-clients',
+      'compare the Node.js clients of grpc, nats and kafka instead',
+    ).conflicts(['stages', 'scaling', 'features']),
+  )
   .parse();
 const options = command.opts<{
   write?: true;
@@ -65,6 +72,7 @@ const options = command.opts<{
   stages?: (typeof STAGES)[number][];
   scaling?: true | ScalingWork[];
   features?: true | string;
+  nodeClients?: true;
   rounds?: number;
   seconds?: number;
   warmUp: number;
@@ -84,12 +92,21 @@ const rounds = {
 };
 if (options.features !== undefined)
   await timeFeatures(options.features === true ? '' : options.features);
+else if (options.nodeClients) await compareNodeClients({ ...rounds, pacedPerSecond: options.rate });
 else if (options.scaling === undefined) await compare({ ...rounds, pacedPerSecond: options.rate });
 else await scale({ ...rounds, works: options.scaling === true ? SCALING_WORKS : options.scaling });
 
 function timeFeatures(only: string): Promise<void> {
   return owning(async (owner) => {
     const section = await measureFeatures(owner, { ...rounds, only });
+    printSection(section);
+    if (options.write) writeSection(section);
+  }, RUN_TIMEOUT_MS);
+}
+
+function compareNodeClients(plan: Plan): Promise<void> {
+  return owning(async (owner) => {
+    const section = await measureNodeClients(owner, plan, options.only);
     printSection(section);
     if (options.write) writeSection(section);
   }, RUN_TIMEOUT_MS);

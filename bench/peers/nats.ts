@@ -17,7 +17,7 @@ import { NODE_COUNT, type Servers } from './java-load.ts';
 const PERMISSIONS = { publish: ['*', '$JS.>'], subscribe: ['_INBOX.>'] };
 
 /** @throws Missing */
-export async function startNats(owner: Owner): Promise<Servers> {
+export async function startNats(owner: Owner): Promise<Servers & { readonly caPath: string }> {
   if (spawnSync('nats-server', ['--version']).status !== 0) throw new Missing('needs nats-server');
   const directory = aWorkingDirectory(owner);
   const { pemPath, caPath } = writeCertificates(directory);
@@ -53,5 +53,5 @@ export async function startNats(owner: Owner): Promise<Servers> {
   const hasLeader = () =>
     servers.some(({ logPath }) => /new .*metadata leader/.test(readFileSync(logPath, 'utf8')));
   await waitFor('a JetStream leader', async () => hasLeader() || null);
-  return { address: `${HOST}:${ports[0]}`, pids: servers.map(({ pid }) => pid) };
+  return { address: `${HOST}:${ports[0]}`, caPath, pids: servers.map(({ pid }) => pid) };
 }

@@ -131,6 +131,13 @@ export async function javaLibraries(
   return { classPath: paths.join(':'), preload: join(folder, 'loopback.so') };
 }
 
+/** @param packages each as `name@version` @returns the folder that has their `node_modules` @throws Missing */
+export function nodePackages(packages: readonly string[]): Promise<string> {
+  return built(`npm-${packages.join('-').replaceAll(/[@/]/g, '_')}`, (to) =>
+    download('npm', ['install', '--ignore-scripts', '--prefix', to, ...packages]),
+  );
+}
+
 /** RocketMQ's own name server and broker. A text is the reason why there is none. */
 export function rocketMqServer(version: string): Promise<JavaLibraries | string> {
   const parts = ['namesrv', 'broker'].map(
