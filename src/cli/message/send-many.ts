@@ -143,7 +143,8 @@ function senderOf(
     note(`slowing down: ${message}`);
   };
   return async function send(batch): Promise<void> {
-    const options = { signal, onRetry, ...(batch.length > 1 && { order: 'input' }) };
+    const isAlone = batch.length === 1 && batch[0]?.messageGroup === undefined;
+    const options = { signal, onRetry, isAlone, ...(batch.length > 1 && { order: 'input' }) };
     const ends = await Promise.allSettled(
       batch.map((each) => mq.send(newMessageOf(each), { ...options, messageId: each.messageId })),
     );

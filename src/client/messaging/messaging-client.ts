@@ -89,6 +89,8 @@ export interface SendOptions extends Abortable {
   readonly messageId?: string;
   /** @internal Sends with the same name are stored in the order of the calls, whatever their message groups. */
   readonly order?: string;
+  /** @internal The message shares no part, so the broker chooses a queue for it alone. */
+  readonly isAlone?: boolean;
   /** @internal Called before each attempt but the first. */
   readonly onRetry?: (failure: MessagingError) => void;
 }
@@ -373,7 +375,7 @@ export class MessagingClient extends EventEmitter<ClientEvents> implements Async
     return {
       messageId,
       messageGroup,
-      shape: isBundleTopic(message.topic) ? messageId : shape,
+      shape: options.isAlone === true || isBundleTopic(message.topic) ? messageId : shape,
       bytes: encodedRequest('sendMessage', { messages }),
     };
   }

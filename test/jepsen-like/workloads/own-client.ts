@@ -18,7 +18,9 @@ const NAME = 'own-client';
 const GROUP = 'own-client-consumers';
 const BURST_MAX = 6;
 const MESSAGE_GROUP_COUNT = 8;
-const SEND_PAUSE_MS = 150;
+/** Message groups change after so many sends, because the final reading takes a round trip for each of their messages. */
+const SENDS_PER_ERA = 400;
+const SEND_PAUSE_MS = 300;
 const SIZE_BYTES = 300;
 /** A handler does not see when its message was delivered. It waits in the client for less than this. */
 const HELD_MS_MAX = 15_000;
@@ -84,7 +86,7 @@ async function produce(scene: Scene, mq: MessagingClient, name: string): Promise
   const lives = Array.from({ length: MESSAGE_GROUP_COUNT }, () => 0);
   const send = async (sequence: number, lane: number): Promise<void> => {
     const [id, startMs] = [`${name}-${sequence}`, scene.recorder.nowMs()];
-    const order = lane < MESSAGE_GROUP_COUNT && { messageGroup: `${name}-group${lane}` };
+    const order = lane < MESSAGE_GROUP_COUNT && { messageGroup: `${name}-group${lane}-${Math.floor(sequence / SENDS_PER_ERA)}` };
     const producer = order ? `${order.messageGroup}.${lives[lane]}` : id;
     const action = {
       verb: 'send',
