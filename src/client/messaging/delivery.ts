@@ -47,9 +47,9 @@ export class Delivery {
       queueOffset: system?.queueOffset ?? 0,
       storedAt: dateOf(system?.storeTimestamp),
       deadLetterOf: letter ? { topic: letter.topic, id: letter.messageId } : null,
-      ack: () => this.ack(),
+      ack: () => this.#asked(this.ack()),
       comeAgainAfter: (ms: number) => this.#comeAgainAfter(ms),
-      deadLetter: (why?: unknown) => this.#deadLetter(why),
+      deadLetter: (why?: unknown) => this.#asked(this.#deadLetter(why)),
     });
   }
 
@@ -87,9 +87,19 @@ export class Delivery {
     return this.#inTurn(() => this.#change(POLLS.invisibleMs));
   }
 
-  async #comeAgainAfter(ms: number): Promise<void> {
-    checkAtLeast('the time of comeAgainAfter', ms, 0);
-    await this.#decide(false, () => this.#change(ms));
+  #comeAgainAfter(ms: number): Promise<void> {
+    try {
+      checkAtLeast('the time of comeAgainAfter', ms, 0);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    return this.#asked(this.#decide(false, () => this.#change(ms)));
+  }
+
+  /** A handler need not await its decision: the consumer reports a failure, which must not end the process. */
+  #asked(decision: Promise<void>): Promise<void> {
+    if (this.#origin.decidesOnce) void Promise.allSettled([decision]);
+    return decision;
   }
 
   #deadLetter(why: unknown): Promise<void> {

@@ -96,7 +96,9 @@ export class Feed {
     let syncAtMs = 0;
     while (!signal.aborted) {
       try {
-        const route = await routes.routeOf(this.#inbox.topic, signal);
+        const { topic } = this.#inbox;
+        const route =
+          routes.known(topic, CONSUMERS.reviewPeriodMs) ?? (await routes.routeOf(topic, signal));
         if (this.#liteTopics !== null && clock.monotonicMs() >= syncAtMs) {
           await this.#sync('completeAdd', () => [...(this.#liteTopics ?? [])]);
           syncAtMs = clock.monotonicMs() + CONSUMERS.liteSyncPeriodMs;
@@ -150,8 +152,10 @@ export class Feed {
   async #recover(error: unknown): Promise<void> {
     const { clock, onRefusal, signal } = this.#options;
     if (signal.aborted) return;
-    if (error instanceof MessagingError && isTransient(error))
-      await pause(clock, POLLS.pauseMs, signal);
+    const passes =
+      error instanceof MessagingError &&
+      (isTransient(error) || error.status?.reason === 'groupPaused');
+    if (passes) await pause(clock, POLLS.pauseMs, signal);
     else onRefusal(error);
   }
 

@@ -23,6 +23,8 @@ export const CALLS = {
   heartbeatPeriodMs: 10_000,
   /** Exceeds the largest body size that a broker can be set to. The default of gRPC is 4 MiB. */
   answerSizeBytesMax: 16 * MIB,
+  /** What a node may send ahead. With the 64 KiB of HTTP/2, a large poll would take many round trips. */
+  windowBytes: 4 * MIB,
 } as const;
 
 export const SENDS = {

@@ -27,7 +27,7 @@ function scene(groups = ['a']) {
   const polls: { readonly address: string; readonly count: number; give(count: number): void }[] =
     [];
   const acks: number[] = [];
-  const script = { answer: (_: Sent): Status | Promise<Status> => OK };
+  const script = { route: OK, answer: (_: Sent): Status | Promise<Status> => OK };
   const brokerGroups = groups.map((name) => {
     const nodes = [1, 2, 3].map((at) => ({ name: `n${at}`, address: `${name}:${at}` }));
     return { name, nodes, leader: 'n2', takesSends: true, hasOrder: false, queueIds: [] };
@@ -36,7 +36,7 @@ function scene(groups = ['a']) {
     async call(method: string, request: Buffer & { readonly entries: readonly object[] }) {
       if (method === 'queryRoute')
         return {
-          status: OK,
+          status: script.route,
           messageQueues: [{}],
           brokerGroups,
           fixedQueueCount: 0,
@@ -151,6 +151,18 @@ test('a refusal after an attempt without an answer leaves the send in doubt', as
   const refused = rejects(send('x'), { reason: 'busy', isInDoubt: true });
   await clock.advanceSettling(10_000);
   await refused;
+});
+
+test('a send that joins a failing query for the route has its own time', async () => {
+  const { clock, ends, script, send } = scene();
+  script.route = TIMEOUT;
+  const first = rejects(send('early'), { reason: 'unavailable', isInDoubt: false });
+  await clock.advanceSettling(9_000);
+  const late = send('late');
+  await clock.advanceSettling(2_000);
+  await first;
+  script.route = OK;
+  deepEqual(await ends([late], 1_000), ['ok']);
 });
 
 test('a body that changes after the call is sent as it was', async () => {

@@ -57,6 +57,7 @@ export class NodeChannel {
       // The client has its own retries. Those of gRPC would keep a copy of each request.
       'grpc.enable_retries': 0,
       'grpc.enable_channelz': 0,
+      'grpc-node.flow_control_window': CALLS.windowBytes,
       ...APPLICATION_KEEPALIVE,
     });
     this.#client = new ServiceClient(address, options.credentials, { channelOverride });

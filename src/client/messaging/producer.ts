@@ -188,19 +188,12 @@ export class Producer {
   async #flush(outbox: Outbox): Promise<void> {
     const { routes } = this.#options;
     const { lines, topic } = outbox;
-    let route = routes.known(topic);
-    const hasWork = () =>
-      [...lines.values()].some(({ waiting }) => waiting.some((send) => !send.isSettled));
-    try {
-      if (route === null && hasWork()) route = await routes.routeOf(topic);
-    } catch (error) {
-      for (const line of lines.values())
-        for (const send of line.waiting.splice(0)) send.settle({ error });
-    }
+    const route = routes.known(topic) ?? (await this.#firstRoute(outbox));
     outbox.isFlushing = false;
     const requests: Gathered[] = [];
     for (const line of [...lines.values()]) {
-      if (route === null) line.waiting = [];
+      if (route === null) line.waiting = line.waiting.filter(({ isSettled }) => !isSettled);
+      if (route === null && line.waiting.length > 0) this.#flushSoon(outbox);
       const hasLeft = route !== null && this.#load(outbox, line, route, requests);
       const isDone = line.waiting.length === 0 && line.openPartCount === 0;
       if (hasLeft || isDone) lines.delete(line.key);
@@ -209,6 +202,24 @@ export class Producer {
     if (lines.size === 0 && this.#outboxes.get(topic) === outbox) this.#outboxes.delete(topic);
     for (const { course, parts } of requests)
       void new SendRequest(this.#options, course, parts).run();
+  }
+
+  /** If there is none, the sends fail that have waited for the whole query. */
+  async #firstRoute(outbox: Outbox): Promise<Route | null> {
+    const early = [...outbox.lines.values()].map((line) => ({
+      line,
+      sends: line.waiting.filter(({ isSettled }) => !isSettled),
+    }));
+    if (early.every(({ sends }) => sends.length === 0)) return null;
+    try {
+      return await this.#options.routes.routeOf(outbox.topic);
+    } catch (error) {
+      for (const { line, sends } of early) {
+        for (const send of sends) send.settle({ error });
+        if (line.isOrdered && sends.length > 0) failFollowers(line.waiting.splice(0), error);
+      }
+      return null;
+    }
   }
 
   /** Moves what may leave of a line into the requests. @returns whether anything has */

@@ -150,6 +150,27 @@ suite('the features of the client', { timeout: 280_000 }, () => {
     await rejects(mq.messages({ topic: 'north', group: 'g', sql: 'a >' }).next(), { code: 40_010 });
   });
 
+  test('a consumer waits while its consumer group is paused', async (t) => {
+    const mq = open(t);
+    const group = async (verb: string) => {
+      const { code, stderr } = await mqRaft(
+        t,
+        '.',
+        'group',
+        verb,
+        'resting',
+        '--namesrv',
+        cluster.nameServers,
+      );
+      equal(code, 0, stderr);
+    };
+    await cluster.createGroup('resting');
+    await mq.send({ topic: 'paused', body: 'x' });
+    await group('pause');
+    const consumer = mq.consume({ topic: 'paused', group: 'resting' }, () => void consumer.stop());
+    await Promise.all([consumer.ended, group('resume')]);
+  });
+
   test('a signal ends a poll and a send', async (t) => {
     const [mq, stop] = [open(t), new AbortController()];
     const { signal } = stop;

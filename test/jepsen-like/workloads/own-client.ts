@@ -86,7 +86,9 @@ async function produce(scene: Scene, mq: MessagingClient, name: string): Promise
   const lives = Array.from({ length: MESSAGE_GROUP_COUNT }, () => 0);
   const send = async (sequence: number, lane: number): Promise<void> => {
     const [id, startMs] = [`${name}-${sequence}`, scene.recorder.nowMs()];
-    const order = lane < MESSAGE_GROUP_COUNT && { messageGroup: `${name}-group${lane}-${Math.floor(sequence / SENDS_PER_ERA)}` };
+    const order = lane < MESSAGE_GROUP_COUNT && {
+      messageGroup: `${name}-group${lane}-${Math.floor(sequence / SENDS_PER_ERA)}`,
+    };
     const producer = order ? `${order.messageGroup}.${lives[lane]}` : id;
     const action = {
       verb: 'send',
