@@ -3,6 +3,7 @@ import { FEATURES } from '../features/all.ts';
 import { BUNDLES } from '../features/bundles.ts';
 import type { Feature } from '../features/feature.ts';
 import { SENDS } from '../features/sends.ts';
+import { RECALL_BY_KEY } from '../features/timers.ts';
 import { OWN_ACTIONS, SAME_OBJECTS, SETTLING, TIME_PASSES } from './own-actions.ts';
 
 export const SMALL_FEATURES: readonly Feature[] = [...FEATURES, ...OWN_ACTIONS];
