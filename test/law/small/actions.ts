@@ -16,5 +16,7 @@ export const MESSAGE_NAMES = [
 
 /** Messages and waiting do not count among the actions of a world. */
 export function isAction(name: string): boolean {
-  return ![...MESSAGE_NAMES, BUNDLES.name, TIME_PASSES, SETTLING].includes(name);
+  return ![...MESSAGE_NAMES, BUNDLES.name, RECALL_BY_KEY.name, TIME_PASSES, SETTLING].includes(
+    name,
+  );
 }
