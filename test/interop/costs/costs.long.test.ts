@@ -1,8 +1,8 @@
 /**
  * Bounds what three warm brokers together spend on a message of 1 KiB, with TLS and access control, when clients talk to a follower.
  * These are counts, not times. A slow machine only adds to them, through heartbeats and batches that fall apart, so each is the
- * lowest of several rounds. The bounds are a third more bytes, one promise and one system call above the counts of an overloaded
- * machine. Lower them when a path gets cheaper.
+ * lowest of several rounds. The bounds leave room above the counts of an overloaded machine on Node.js 24, which are higher
+ * than on 20. Lower them when a path gets cheaper.
  *
  * To study a path: COSTS_PATHS is a pattern for the paths to run, COSTS_AT=leader moves the clients, and COSTS_SITES=N lists
  * the N functions that allocate most, instead of checking bounds.
@@ -31,17 +31,17 @@ import type { Spent } from './cost-counter.ts';
 
 /** In the order of `MEASURES`. */
 const BOUNDS = {
-  'classic send in a batch of 16': [7_500, 24_000, 1.9, 1.8],
-  'gRPC send in a batch of 128': [8_700, 25_500, 1.6, 1.8],
-  'classic send': [22_000, 21_500, 3.7, 2.5],
-  'gRPC send': [22_000, 21_500, 2.9, 2.5],
-  'gRPC send, each to another topic': [29_000, 22_000, 2.9, 2.5],
-  'gRPC send with a delay': [44_000, 25_000, 2.9, 2.5],
+  'classic send in a batch of 16': [7_100, 19_700, 1.9, 1.8],
+  'gRPC send in a batch of 128': [8_300, 17_700, 1.6, 1.8],
+  'classic send': [28_000, 16_300, 3.1, 2.5],
+  'gRPC send': [28_000, 15_800, 2.9, 2.5],
+  'gRPC send, each to another topic': [38_000, 15_500, 2.9, 2.5],
+  'gRPC send with a delay': [50_000, 18_200, 2.9, 2.5],
   'gRPC receive and acknowledge in batches': [7_900, 8_100, 2.6, 1.5],
   'gRPC receive and acknowledge': [24_000, 6_000, 5.9, 2.8],
   // One message pays for two entries and for the heartbeats meanwhile, so these bounds have more room.
-  'lone gRPC receive and acknowledge': [500_000, 30_000, 200, 90],
-  'classic pull of 32': [6_500, 8_500, 4.7, 1.3],
+  'lone gRPC receive and acknowledge': [750_000, 65_000, 200, 95],
+  'classic pull of 32': [7_300, 7_300, 4.7, 1.3],
 } as const;
 const MEASURES = ['heapBytes', 'bufferBytes', 'promises', 'systemCalls'] as const;
 
