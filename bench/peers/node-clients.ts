@@ -6,6 +6,7 @@ import type { Readable } from 'node:stream';
 import { connect } from '../../src/bin/library.ts';
 import { APP } from '../../test/interop/helpers/access-scene.ts';
 import { Missing, nodePackages } from '../../test/interop/helpers/foreign-programs.ts';
+import { HOST } from '../../test/interop/helpers/java-process.ts';
 import type { Owner } from '../../test/interop/helpers/owner.ts';
 import { waitFor } from '../../test/interop/helpers/test-cluster.ts';
 import { startSecuredCluster } from '../secured-cluster.ts';
@@ -70,8 +71,10 @@ async function startNatsJs(owner: Owner): Promise<NodeClient> {
     load('@nats-io/jetstream'),
   ];
   const { address, caPath, pids } = await startNats(owner);
+  // Without a host, nats.js checks the certificate for localhost.
+  const tls = { caFile: caPath, host: HOST };
   const open = (servers: string) =>
-    nats.connect({ servers, user: APP.user, pass: APP.secret, tls: { caFile: caPath } });
+    nats.connect({ servers, user: APP.user, pass: APP.secret, tls });
   const first = await open(address);
   const config = { name: TOPIC, subjects: [TOPIC, PACED_TOPIC], num_replicas: NODE_COUNT };
   // A stream is refused until the servers know each other.

@@ -6,7 +6,7 @@ import type { Status, WireMessage } from '../../protocol/grpc-v2/types.ts';
 import { CALLS, POLLS } from './limits.ts';
 import type { Subscription } from './messages.ts';
 import { failureOf, isTransient, OK } from './messaging-error.ts';
-import type { Answer } from './node-channel.ts';
+import type { Answer, CallLimits, Channel } from './node-channel.ts';
 import type { Course, Routes } from './routes.ts';
 import { type Command, Session } from './session.ts';
 
@@ -85,7 +85,7 @@ export class Inbox {
   async poll(
     poll: Poll,
   ): Promise<{ readonly messages: readonly WireMessage[]; readonly brokerGroup: string }> {
-    const { onLiteLost, routes } = this.#options;
+    const { routes } = this.#options;
     const { brokerGroup, deadlineAtMs, signal, waitMs } = poll;
     const request = {
       group: this.#names.group,
@@ -106,8 +106,7 @@ export class Inbox {
     } as const;
     return routes.call({ ...course, deadlineAtMs }, async (channel, given, place) => {
       const route = routes.known(this.topic);
-      const needsSession = onLiteLost !== undefined || route?.hasExtras === false;
-      const limits = needsSession ? await this.#session.enter(channel, given) : given;
+      const limits = await this.#limitsAt(channel, given);
       const batchSize = Math.min(poll.count, route?.batchSizeMax ?? POLLS.count);
       const elements = await channel.collect<Answer & { readonly message: WireMessage | null }>(
         'receiveMessage',
@@ -148,11 +147,11 @@ export class Inbox {
     fields: object,
     brokerGroup?: string,
   ): Promise<Response> {
-    const { onLiteLost, routes } = this.#options;
+    const { routes } = this.#options;
     const course = { what: method, topic: this.topic, brokerGroup };
     return this.#tracked(
       routes.call(course, async (channel, given) => {
-        const limits = onLiteLost === undefined ? given : await this.#session.enter(channel, given);
+        const limits = await this.#limitsAt(channel, given);
         return channel.call<Response>(method, { ...this.#names, ...fields }, limits);
       }),
     );
@@ -162,6 +161,13 @@ export class Inbox {
   async close(): Promise<void> {
     while (this.#calls.size > 0) await Promise.allSettled(this.#calls);
     this.#session.close();
+  }
+
+  /** RocketMQ fails a poll, a change and a dead letter of a client id that has no session. */
+  async #limitsAt(channel: Channel, given: CallLimits): Promise<CallLimits> {
+    const { onLiteLost, routes } = this.#options;
+    const needsSession = onLiteLost !== undefined || routes.known(this.topic)?.hasExtras === false;
+    return needsSession ? this.#session.enter(channel, given) : given;
   }
 
   #tracked<Result>(call: Promise<Result>): Promise<Result> {
