@@ -28,6 +28,19 @@ const manifest = {
   },
 };
 
+/** A module loads a rarely needed package through `createRequire`, which esbuild does not follow. */
+const lazyPackages = {
+  name: 'lazy-packages',
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replaceAll(
+        "createRequire(import.meta.url)('",
+        "require('",
+      ),
+      loader: 'ts',
+    })),
+};
+
 const folder = mkdtempSync(join(tmpdir(), 'mq-raft-client-'));
 const write = (name, text) => writeFileSync(join(folder, name), `${text}\n`);
 try {
@@ -38,8 +51,10 @@ try {
     platform: 'node',
     target: 'node20.19',
     format: 'cjs',
-    // grpc-js needs its loader only for the channelz and ORCA services.
-    external: ['@grpc/proto-loader'],
+    // grpc-js needs its loader only for the channelz and ORCA services, and the client computes no checksum of ours.
+    external: ['@grpc/proto-loader', '@node-rs/crc32'],
+    plugins: [lazyPackages],
+    logOverride: { 'empty-import-meta': 'error' },
     legalComments: 'none',
     logLevel: 'warning',
     metafile: true,

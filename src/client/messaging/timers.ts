@@ -36,7 +36,7 @@ interface Listed extends Answer {
   readonly silentBrokerGroups: readonly string[];
 }
 
-/** @throws MessagingError `unavailable` if a broker group is silent */
+/** @throws MessagingError `unavailable` if a broker group is silent @internal */
 export async function listDelayed(
   routes: Routes,
   query: DelayedQuery,
@@ -47,7 +47,7 @@ export async function listDelayed(
   return messages;
 }
 
-/** @throws MessagingError `unavailable` if a broker group is silent; the messages of the others are recalled then */
+/** @throws MessagingError `unavailable` if a broker group is silent; the messages of the others are recalled then @internal */
 export async function recallByKey(
   routes: Routes,
   query: Required<Pick<DelayedQuery, 'topic' | 'key'>>,

@@ -6,14 +6,18 @@ import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { startCluster } from '../../../src/bin/testing.ts';
+import { createSelfSigned } from '../../../src/io/x509.ts';
 import { aWorkingDirectory } from '../helpers/dev-process.ts';
 import { owning } from '../helpers/owner.ts';
 
 const run = promisify(execFile);
 const INSTALLED_BYTES_MAX = 10_000_000;
 
+const CA = createSelfSigned({ hosts: ['127.0.0.1'], validFromMs: 0, validToMs: 1_000 }).cert;
+
 const PROGRAM = `
 async function main() {
+  await connect(process.argv[2], { ca: ${JSON.stringify(String(CA))} }).close();
   const mq = connect(process.argv[2]);
   await mq.send({ topic: process.argv[3], body: 'hello' });
   for await (const message of mq.messages({ topic: process.argv[3], group: 'g' })) {
