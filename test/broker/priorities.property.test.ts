@@ -82,7 +82,12 @@ test('no message waits while one of a lower priority is given', async () => {
 function planned({ replica }: Fixture, hasForgotten: boolean): readonly string[] {
   const { state } = replica;
   const [topic, group] = [state.topic(TOPIC)!, state.group(GROUP)!]; // both are there
-  const open = { isDeadLetterTopic: false, isLocked: () => false, orderedEnds: new Map() };
+  const open = {
+    isDeadLetterTopic: false,
+    isLocked: () => false,
+    comingEnd: () => 0,
+    orderedEnds: new Map(),
+  };
   const window = { window: FIRST_WINDOW, wantedCount: 2, startQueue: 0 };
   const suspects = { judge: () => null };
   const { views } = surveyQueues({ state, topic, group, suspects, nowMs: 0, ...open, ...window });

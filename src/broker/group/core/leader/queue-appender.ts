@@ -11,6 +11,7 @@
  */
 
 import { assert } from '../../../../base/assert.ts';
+import { firstWhere } from '../../../../base/first-where.ts';
 import { advance, type QueueOffset, type Term } from '../../../../base/units.ts';
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import type { HostAddress } from '../../../../protocol/message/host-address.ts';
@@ -95,6 +96,8 @@ interface QueueTail {
   readonly term: Term;
   /** The jobs in those proposals. */
   jobCount: number;
+  /** Those of them that the replica has taken, in order. */
+  readonly queued: Placed[];
   nextOffset: QueueOffset;
   storeTimestampMs: number;
 }
@@ -106,9 +109,16 @@ interface Placed extends OpenAppend {
   readonly tail: QueueTail;
   readonly firstOffset: QueueOffset;
   readonly nextOffset: QueueOffset;
+  /** Its proposal, and the number of its first message there. */
+  records: RecordBatch | null;
+  firstNumber: number;
 }
 
+type QueueInTerm = { readonly term: Term; readonly topic: string; readonly queueId: number };
+
 export class QueueAppender {
+  /** Called when the replica has taken messages of the topic. It must not append. */
+  onQueued: (topic: string) => void = () => {};
   readonly #state: DerivedState;
   readonly #proposer: Proposer;
   readonly #time: LeaderTime;
@@ -179,6 +189,24 @@ export class QueueAppender {
 
   isAppending(topic: string): boolean {
     return this.#lanes.has(topic);
+  }
+
+  /** Where the queue will end when the proposals of this leadership are applied; 0 if there are none. */
+  queuedEnd(queue: QueueInTerm): number {
+    return this.#queued(queue).at(-1)?.nextOffset ?? 0;
+  }
+
+  /** A copy of the record that those proposals have for the offset. */
+  queuedRecord(queue: QueueInTerm, at: QueueOffset): Buffer | null {
+    const queued = this.#queued(queue);
+    const found = queued[firstWhere(0, queued.length, (number) => queued[number]!.nextOffset > at)]; // below the length
+    if (found === undefined || at < found.firstOffset) return null;
+    return found.records?.messageCopy(found.firstNumber + at - found.firstOffset) ?? null;
+  }
+
+  #queued({ queueId, term, topic }: QueueInTerm): readonly Placed[] {
+    const tail = this.#lanes.get(topic)?.get(queueId)?.tail;
+    return tail?.term === term ? tail.queued : [];
   }
 
   /** @returns the lane in which the job is open; null if it waits or is refused */
@@ -252,8 +280,12 @@ export class QueueAppender {
       isQueued = true;
     });
     if (!isQueued) for (const each of placed.toReversed()) withdraw(each);
+    for (const each of isQueued ? placed : []) each.tail.queued.push(each);
     const end = (tell: (each: Placed, at: number) => void): void => {
-      for (const { tail } of isQueued ? placed : []) tail.jobCount--;
+      for (const each of isQueued ? placed : []) {
+        each.tail.jobCount--;
+        each.tail.queued.splice(each.tail.queued.indexOf(each), 1);
+      }
       placed.forEach(tell);
       for (const each of placed) this.#leave(each);
     };
@@ -262,6 +294,8 @@ export class QueueAppender {
       (all) => end(({ append }, at) => append.resolve(all[at]!)), // one for each
       (error: unknown) => end(({ append }) => append.reject(error)),
     );
+    for (const [at, { append }] of (isQueued ? placed : []).entries())
+      if (append.topic !== placed[at - 1]?.append.topic) this.onQueued(append.topic);
   }
 
   /** It does not wait for room: the job that it joins has. That job's outcome is also its own. */
@@ -289,7 +323,7 @@ export class QueueAppender {
     tail.nextOffset = nextOffset;
     tail.storeTimestampMs = Math.max(nowMs, tail.storeTimestampMs);
     tail.jobCount++;
-    return { append, lane, job, tail, firstOffset, nextOffset };
+    return { append, lane, job, tail, firstOffset, nextOffset, records: null, firstNumber: 0 };
   }
 
   /** A job for a queue that is not open here proceeds without the queue, if it may. @throws BrokerError */
@@ -305,7 +339,11 @@ export class QueueAppender {
   /** @param placed of one leadership. @param onQueued runs before this returns, unless the proposal is refused */
   async #apply(placed: readonly Placed[], onQueued: () => void): Promise<readonly Appended[]> {
     const records = new RecordBatch(placed.reduce((sum, { job }) => sum + job.sizeBytes, 0));
-    for (const each of placed) writeJob(records, each);
+    for (const each of placed) {
+      each.records = records;
+      each.firstNumber = records.messageCount;
+      writeJob(records, each);
+    }
     const { term } = placed[0]!.tail; // a proposal has a job
     const results = await this.#proposer.proposeBatch(term, records, onQueued);
     let at = 0;
@@ -335,7 +373,7 @@ export class QueueAppender {
     }
     const isLatest = nowMs >= this.#state.tables.messageList.newestStoreTimestampMs;
     const storeTimestampMs = isLatest ? nowMs : this.#lastStoredMs(topic, queueId);
-    return { term, jobCount: 0, nextOffset, storeTimestampMs };
+    return { term, jobCount: 0, queued: [], nextOffset, storeTimestampMs };
   }
 
   /** Store times of a queue never fall, even when the former leader's clock was ahead of ours. */

@@ -1,10 +1,13 @@
 /** The records of one proposal, encoded directly into the buffer that is proposed. */
 import { Loan } from '../../../../base/loan.ts';
+import { PhysicalOffset } from '../../../../base/units.ts';
 import {
   MESSAGE_OVERHEAD_BYTES,
+  patchPhysicalOffset,
   placeHeldRecord,
   recordFormOf,
   type StoredMessage,
+  TOTAL_SIZE_AT,
   writeMessageRecord,
 } from '../../../../protocol/message/message-record.ts';
 import { type QueuePlace, textsLengthOf } from '../../../../protocol/message-contents.ts';
@@ -42,6 +45,7 @@ export class RecordBatch {
   readonly #messageRecordAt: number[] = [];
   readonly #records: Loan;
   #count = 0;
+  #isEnded = false;
 
   /** @param sizeBytes the expected total size; too low an estimate costs a copy */
   constructor(sizeBytes: number) {
@@ -50,6 +54,21 @@ export class RecordBatch {
 
   get count(): number {
     return this.#count;
+  }
+
+  get messageCount(): number {
+    return this.#messageRecordAt.length;
+  }
+
+  /** A copy of a message record, without a place in the log; null after `end`. */
+  messageCopy(number: number): Buffer | null {
+    const at = this.#messageRecordAt[number];
+    if (this.#isEnded || at === undefined) return null;
+    const { bytes, view } = this.#records;
+    const copy = Buffer.from(bytes.subarray(at, at + view.getUint32(at + TOTAL_SIZE_AT)));
+    // A released message still has the place of its held record.
+    patchPhysicalOffset(copy, 0, PhysicalOffset(0));
+    return copy;
   }
 
   addMessage(message: StoredMessage): void {
@@ -84,6 +103,7 @@ export class RecordBatch {
 
   /** Call it when the proposal has its outcome. The entry is a copy. */
   end(): void {
+    this.#isEnded = true;
     this.#records.end();
   }
 

@@ -82,6 +82,8 @@ export interface PlanOptions {
   readonly isInQueueOrder: boolean;
   /** Order keys of the messages that the poll wants; null for all, the usual case. */
   readonly only: ReadonlySet<number> | null;
+  /** Absent: the poll gets only applied messages (coming-messages.ts). */
+  readonly coming?: ((queueId: number, at: QueueOffset) => QueueUnit | null) | undefined;
   /** Rotates among queues with equally old heads. */
   readonly startQueue: number;
   /** An expired delivery was read for this poll, and has a different tag with the same hash. */
@@ -391,7 +393,8 @@ class Planner {
       if (this.#stopsAt(view, unit)) return null;
       this.#advance(view);
     }
-    return null;
+    const isComing = view.nextOffset >= view.end && view.nextOffset < view.comingEnd;
+    return (isComing && this.#options.coming?.(view.queueId, view.nextOffset)) || null;
   }
 
   /** Requests the messages after an unread one too, since they will be needed soon. */

@@ -124,7 +124,11 @@ export class Poll {
   expandedBefore(messages: readonly StoredMessage[]): readonly StoredMessage[] | null {
     const isSame =
       messages.length === this.#fitting.length &&
-      messages.every((each, at) => each.physicalOffset === this.#fitting[at]?.physicalOffset);
+      // Messages that are not in the log yet all have the physical offset 0.
+      messages.every(
+        ({ physicalOffset }, at) =>
+          physicalOffset > 0 && physicalOffset === this.#fitting[at]?.physicalOffset,
+      );
     return isSame ? this.#fitting : null;
   }
 

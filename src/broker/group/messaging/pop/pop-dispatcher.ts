@@ -26,6 +26,7 @@ import { type MessageKey, messageKey, type ReleaseLock } from '../../core/leader
 import { groupNotFound, topicNotFound } from '../../core/metadata/metadata.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import type { QueueOwnership } from '../pull/queue-ownership.ts';
+import { comingUnit, takesComing } from './coming-messages.ts';
 import type { DeliveryPlan, PlanOptions } from './delivery-plan.ts';
 import { type DueWindow, FIRST_WINDOW } from './due-window.ts';
 import { IdlePolls, type IdlePollsOptions } from './idle-polls.ts';
@@ -134,6 +135,16 @@ export class PopDispatcher {
     if (!this.#running && this.#polls.size > 0) void this.#run();
   }
 
+  /** Messages of the topic are on their way into the log. */
+  onQueued(): void {
+    if (this.#expectsComing) this.#passAgain();
+  }
+
+  /** The polls of a consumer group are usually alike, so the oldest speaks for all. */
+  get #expectsComing(): boolean {
+    return takesComing(this.#context, this.#polls.values().next().value);
+  }
+
   onAcknowledged(): void {
     if (this.#isWithholding) this.wake();
   }
@@ -207,7 +218,7 @@ export class PopDispatcher {
   }
 
   #decide(pass: PollPass): Decision {
-    const { locks, proposer, replica, time } = this.#context;
+    const { appender, locks, proposer, replica, time } = this.#context;
     const term = proposer.requireTerm();
     const topic = replica.state.topic(this.#options.topic);
     if (topic === null) throw topicNotFound(this.#options.topic);
@@ -229,6 +240,8 @@ export class PopDispatcher {
       nowMs: time.nowMs(),
       isDeadLetterTopic: topic.topic === deadLetterTopicOf(group),
       suspects: this.#options.suspects,
+      comingEnd: (queueId) =>
+        this.#expectsComing ? appender.queuedEnd({ term, topic: topic.topic, queueId }) : 0,
       isLocked: (queueId, at) => locks.isLocked(this.#keyOf(queueId, at)),
     });
     const plans = this.#plan(polls, pass.isFirstRound, survey, group);
@@ -345,9 +358,13 @@ export class PopDispatcher {
   }
 
   #planOptions(poll: Poll, matcher: Matcher, plannedCount: number): PlanOptions {
-    const { state } = this.#context;
+    const { proposer, state } = this.#context;
     const { lite, topic } = this.#options;
+    const term = proposer.requireTerm();
     return {
+      coming: takesComing(this.#context, poll)
+        ? (queueId, at) => comingUnit(this.#context, { term, topic, queueId }, at)
+        : undefined,
       state,
       topic,
       priorityQueues: state.topic(topic)?.priorityQueues ?? [],

@@ -15,6 +15,8 @@ export interface QueueView {
   nextOffset: QueueOffset;
   /** One past the last message. */
   readonly end: QueueOffset;
+  /** At least `end`: one past the last proposed message, if polls may take those (coming-messages.ts). */
+  readonly comingEnd: number;
   /** From this offset on, ordered messages wait for earlier spans in other broker groups (order-gate.ts). */
   readonly orderedEnd: number;
   readonly opening?: Opening | undefined;
@@ -31,8 +33,8 @@ export interface QueueView {
   hasWaiting: boolean;
 }
 
-export function mayDeliver({ due, isCut, nextOffset, end, hasWaiting }: QueueView): boolean {
-  return due.length > 0 || isCut || nextOffset < end || hasWaiting;
+export function mayDeliver({ due, isCut, nextOffset, comingEnd, hasWaiting }: QueueView): boolean {
+  return due.length > 0 || isCut || nextOffset < comingEnd || hasWaiting;
 }
 
 export interface QueueSurvey extends Omit<SeenDue, 'queues'> {
@@ -53,6 +55,7 @@ export interface SurveyOptions extends WindowOptions {
   readonly openings?: Closed['openings'];
   readonly isDeadLetterTopic: boolean;
   readonly suspects: Pick<Suspects, 'judge'>;
+  readonly comingEnd: (queueId: number) => number;
   /** Another decision about the message is in progress. */
   readonly isLocked: (queueId: number, queueOffset: QueueOffset) => boolean;
 }
@@ -93,7 +96,8 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
     // Retention may have removed messages that the group never read.
     const nextOffset = QueueOffset(Math.max(progress.nextOffset, range.min));
     const hasWaiting = progress.order.ready.length > 0;
-    if (due.length === 0 && nextOffset >= range.next && !hasWaiting && !isCut) continue;
+    const comingEnd = Math.max(range.next, options.comingEnd(queueId));
+    if (due.length === 0 && nextOffset >= comingEnd && !hasWaiting && !isCut) continue;
     let count = isCut ? null : due.length;
     const dueCount = () => {
       count ??= progress.deliveries.duePage(nowMs, null, MEMBER_FILTERS.leftMax).deliveries.length;
@@ -103,6 +107,7 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
       queueId,
       nextOffset,
       end: range.next,
+      comingEnd,
       orderedEnd: options.orderedEnds.get(queueId) ?? Infinity,
       opening: options.openings?.get(queueId),
       due,

@@ -89,6 +89,7 @@ export class ReceiveMessage {
     this.#lostAnswers = new LostAnswers(context);
     this.#orderGate = new OrderGate(context);
     this.#issuerSuffix = issuerSuffixOf(context.groupId);
+    context.appender.onQueued = (topic) => this.#visit(topic, (each) => each.onQueued());
     // A consumer group may have been resumed.
     context.state.watch((changes) => {
       for (const change of changes ?? []) {
@@ -181,10 +182,14 @@ export class ReceiveMessage {
   }
 
   wakeTopic(topic: string): void {
+    this.#visit(topic, (dispatcher) => dispatcher.wake());
+  }
+
+  #visit(topic: string, visit: (dispatcher: PopDispatcher) => void): void {
     const dispatchers = this.#dispatchers.get(topic);
     if (dispatchers === undefined) return;
     inSteps(this.#context.clock, [...dispatchers.values()], STEPS.wakesMax, (step) => {
-      for (const dispatcher of step) dispatcher.wake();
+      for (const dispatcher of step) visit(dispatcher);
     });
   }
 

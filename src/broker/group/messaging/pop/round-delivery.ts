@@ -20,6 +20,7 @@ import {
   readRecordsUnlessGone,
 } from '../../core/messages/message-reader.ts';
 import { polledMessageOf } from '../../core/messages/shown-message.ts';
+import { isComing } from './coming-messages.ts';
 import { passesGate } from './gate-rules.ts';
 import type { LostAnswers } from './lost-answers.ts';
 import type { OrderGate } from './order-gate.ts';
@@ -119,7 +120,14 @@ export class RoundDelivery {
     const { matcher, request } = poll;
     const messages: PlannedMessage[] = [];
     const units = plan.picks.map(({ unit }) => unit);
-    const records = await readRecordsUnlessGone(this.#context.replica, units);
+    const read = await readRecordsUnlessGone(
+      this.#context.replica,
+      units.filter((unit) => !isComing(unit)),
+    );
+    let readCount = 0;
+    const records = units.map((unit) =>
+      isComing(unit) ? unit.record : (read[readCount++] ?? null),
+    );
     const isUndecoded =
       request.readsRecords === true &&
       plan.sizeBytes <= EXPANDING.grpcBodySizeBytesMax &&
