@@ -36,7 +36,10 @@ export function judgeBundles(ledger: Ledger): void {
     const resent = bundle.parts!.find(({ copies: [first, ...others] }) =>
       others.some(
         (copy) =>
-          copy.brokerGroup === first?.brokerGroup && copy.storedMs > lostMs && isLost(first),
+          copy.role === 'original' &&
+          copy.brokerGroup === first?.brokerGroup &&
+          copy.storedMs > lostMs &&
+          isLost(first),
       ),
     );
     if (resent)

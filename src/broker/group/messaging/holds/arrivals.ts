@@ -63,9 +63,10 @@ export class Arrivals {
     const request = { kind: 'outboundAwait', queues, hopCount: hopCount + 1 } as const;
     const ask = async (name: string): Promise<void> => {
       const brokerGroup = state.successorsOf(name).at(-1) ?? name;
+      // As the heir of an addressee, this group may have passed the holds on again itself.
+      if (brokerGroup === groupId) return name === groupId ? undefined : this.of(request, call);
       try {
-        if (brokerGroup !== groupId)
-          await brokerGroups().ask(brokerGroup, request, call.remainingMs);
+        await brokerGroups().ask(brokerGroup, request, call.remainingMs);
       } catch (cause) {
         // Any other class of error would say that nothing was stored.
         throw cause instanceof BrokerError
