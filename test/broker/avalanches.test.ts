@@ -8,6 +8,7 @@ import { TRANSACTIONS } from '../../src/broker/group/core/messages/transaction-l
 import { Poll } from '../../src/broker/group/messaging/pop/poll.ts';
 import { RoundPlanner } from '../../src/broker/group/messaging/pop/round-planner.ts';
 import { Suspects } from '../../src/broker/group/messaging/pop/suspects.ts';
+import { InFlightTable } from '../../src/store/state/tables/consumers/in-flight-table.ts';
 import { MessageOrder } from '../../src/store/state/tables/messages/message-order.ts';
 import { Queues } from '../../src/store/state/tables/messages/queues.ts';
 import { settled } from '../memory/manual-clock.ts';
@@ -379,6 +380,26 @@ test('the first step of a release is the same for any number, and later steps sp
       again.push(...ids(await receive({ batchSize: 512, clientId: 'c2' })));
     deepEqual([again.length, again.includes('of the next process')], [count, false]);
     notes();
+  }
+});
+
+test('a reset ends the deliveries of a run together', async (t) => {
+  const ends = counter(t, InFlightTable.prototype, 'end');
+  const adds = counter(t, InFlightTable.prototype, 'add');
+  for (const count of SIZES) {
+    const fixture = await opened({ queueCount: 1 });
+    await sendMany(fixture, count);
+    while ((await fixture.receive({ batchSize: 32 })).length > 0);
+    const reset = {
+      group: GROUP,
+      topic: TOPIC,
+      queueId: 0,
+      to: { kind: 'earliest' },
+      dryRun: false,
+    } as const;
+    await fixture.serve({ kind: 'resetOffset', ...reset }, 'offsetReset');
+    equal(fixture.replica.state.inFlightOf(GROUP, TOPIC, 0).deliveries.length, 0);
+    equal(ends(), adds());
   }
 });
 

@@ -325,11 +325,9 @@ export class ConsumerOffsetTable {
     const nextOffset = QueueOffset(Math.max(min, Math.min(offset, next)));
     let passedCount = this.#messages.count(key, before, nextOffset);
     let rewoundCount = this.#messages.count(key, nextOffset, before);
-    for (const delivery of state.inFlight.between(
-      isSkipping ? min : offset,
-      Number.POSITIVE_INFINITY,
-    )) {
-      this.#inFlight.end(state, [delivery.queueOffset]);
+    const ended = state.inFlight.between(isSkipping ? min : offset, Number.POSITIVE_INFINITY);
+    this.#inFlight.endAll(state, ended);
+    for (const delivery of ended) {
       if (delivery.queueOffset < nextOffset) passedCount++;
       else rewoundCount--;
     }
@@ -397,7 +395,7 @@ export class ConsumerOffsetTable {
     const gone = state.inFlight
       .between(QueueOffset(0), min)
       .filter(({ queueOffset }) => !spared.has(queueOffset));
-    for (const delivery of gone) this.#inFlight.end(state, [delivery.queueOffset]);
+    this.#inFlight.endAll(state, gone);
     for (const waiting of state.order.all(this.#context.featureLevel())) {
       if (waiting.firstOffset >= min) continue;
       this.#setWaiting(
@@ -416,7 +414,7 @@ export class ConsumerOffsetTable {
     for (const key of keys) {
       const suffix = key.slice(TABLE.progress.length);
       const state = this.#stateAt(suffix);
-      for (const delivery of [...state.inFlight]) this.#inFlight.end(state, [delivery.queueOffset]);
+      this.#inFlight.endAll(state, state.inFlight);
       for (const waiting of state.order.all(this.#context.featureLevel())) {
         this.#setWaiting(keyOf(suffix), state, { ...waiting, messageCount: 0 });
       }

@@ -83,6 +83,14 @@ export class InFlightTable {
     this.closeIfDone(state);
   }
 
+  /** Changes the row of each run once. */
+  endAll(state: State, deliveries: Iterable<InFlight>): void {
+    const endings = new Endings();
+    for (const { deliveryId, queueOffset } of deliveries)
+      endings.add(state, queueOffset, deliveryId);
+    endings.applyTo(this);
+  }
+
   closeIfDone({ inFlight, order, suffix }: State): void {
     if (inFlight.length === 0 && order.waitingCount === 0) this.#open.delete(suffix);
   }
