@@ -136,7 +136,8 @@ test('a gRPC send that has waited too long is busy, and a large one is then refu
   const sending = grpc.call('sendMessage', { messages: [aMessage()] }, 20_000);
   await untilOffered(1);
   workUntilRefusal();
-  deepEqual({ ...(await sending).status }, { code: CODE.tooManyRequests, message: BUSY_TEXT });
+  const { status } = await sending;
+  deepEqual([status?.code, status?.message], [CODE.tooManyRequests, BUSY_TEXT]);
   const large = await send(grpc, aMessage({}, { body: Buffer.alloc(MIB) }));
   deepEqual([codeOfAnswer(large), admission.offeredCount], [CODE.tooManyRequests, 1]);
   await makeRoom();

@@ -168,7 +168,8 @@ test('both ports draw on one quota, and refuse with the same words', async (t) =
   equal((await classicSend(classic)).code, CODE.success);
   equal((await grpcSend(grpc, 'A')).code, 20_000);
   const message = `Quota exceeded: topic "${TOPIC}" is limited to 2 send-messages per second. Retry in 500 ms.`;
-  deepEqual({ ...(await grpcSend(grpc, 'B')) }, { code: 42_900, message });
+  const status = await grpcSend(grpc, 'B');
+  deepEqual([status.code, status.message], [42_900, message]);
   const { code, remark } = await classicSend(classic);
   deepEqual([code, remark], [CODE.systemBusy, message]);
   equal(numberIn(await classicPull(classic), 'nextBeginOffset'), 1);

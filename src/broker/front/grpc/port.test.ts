@@ -98,7 +98,8 @@ test('the poll of a client that does not read is refused, and its message loses 
   socket.write(wire.settings([SETTING.initialWindowSize, 0]));
   const body = Buffer.alloc(3.5 * MIB);
   const poll = receiveMessage!.requestSerialize(aPoll({ invisibleDuration: { seconds: 600 } }));
-  const lastId = 2 * Math.ceil(UNSENT_BYTES_MAX / body.length) + 1;
+  // An unsent answer counts with the memory that holds it.
+  const lastId = 2 * Math.ceil(UNSENT_BYTES_MAX / (4 * MIB)) + 1;
   for (let id = 1; id <= lastId; id += 2) {
     const { status } = await send(client, { ...aMessage({ messageId: `m${id}` }), body });
     equal(status?.code, CODE.ok);
