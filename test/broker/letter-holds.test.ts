@@ -1,4 +1,4 @@
-/** A dead letter holds its message group until it is replayed and consumed, or discarded. */
+/** A dead letter holds its message group until it is replayed and consumed, or discarded. It runs the commands of docs/operations/dead-letters.md. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';

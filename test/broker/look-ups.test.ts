@@ -8,14 +8,17 @@ import {
   type OutgoingMessage,
 } from '../../src/broker/common/broker-api.ts';
 import { runCli } from '../../src/cli/main.ts';
+import type { ClientTarget } from '../../src/client/messaging/messaging-client.ts';
 import { MqClient } from '../../src/client/mq-client.ts';
 import { NodeDirectory } from '../../src/client/node-directory.ts';
 import type { BrokerCall } from '../../src/protocol/broker-api.ts';
+import { failureReplyOf } from '../../src/protocol/broker-error.ts';
 import { decodeMessageRecords, messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { REQUEST_CODE as REQUEST } from '../../src/protocol/remoting/codes.ts';
 import { ClusterTerminal } from '../cli/cluster-terminal.ts';
 import { aGroupRoute, MemoryNameServer } from '../cli/memory-cluster.ts';
 import { answered, failed, MemoryTerminal } from '../cli/memory-environment.ts';
+import { memoryMessaging } from '../cli/memory-messaging.ts';
 import { type Fixture, GROUP, type openBroker, TOPIC } from './broker-fixture.ts';
 import { terminalAt } from './broker-terminal.ts';
 import { type ClassicClient, numberIn, openClassic, openClassicAt } from './classic-client.ts';
@@ -317,11 +320,18 @@ test('consume --until-empty takes a queue that has moved from all its broker gro
     close: () => {},
   });
   const openClient = () => new MqClient({ directory, connect, clock, timeoutMs: 5_000 });
+  // The clients' port asks for the whole cluster, unlike the peer port.
+  const call = ({ request }: BrokerCall) => b.call(request).then(answered, failureReplyOf);
+  const nodes = { directory, connect: () => ({ call, close: () => {} }), clock };
+  const environment = terminal.environment();
+  const openMessaging = (target: ClientTarget) => memoryMessaging(nodes, environment.newId, target);
   const words = ['consume', TOPIC, '--group', 'readers', '--until-empty'];
   let exit: number | null = null;
-  const running = runCli(words, { ...terminal.environment(), clock, openClient }).then((code) => {
-    exit = code;
-  });
+  const running = runCli(words, { ...environment, clock, openClient, openMessaging }).then(
+    (code) => {
+      exit = code;
+    },
+  );
   for (let step = 0; step < 200 && exit === null; step++) await clock.advanceSettling(250);
   await running;
   equal(exit, 0, terminal.stderr.text);

@@ -36,7 +36,9 @@ export function memoryMessaging(
   const openChannel = (address: string) => channelTo(new MemoryPort(nodes, address));
   const { clientId } = CALLER;
   const ports = { clock: nodes.clock, warn: assert.fail, onUnheard: assert.fail };
-  return new MessagingClient({ ...target, ...ports, clientId, newId, openChannel });
+  // A broker without a gateway names no nodes in its route.
+  const seeds = target.seeds.length > 0 ? target.seeds : ['n1:grpc'];
+  return new MessagingClient({ ...target, seeds, ...ports, clientId, newId, openChannel });
 }
 
 /** Requests and answers pass through their bytes. */

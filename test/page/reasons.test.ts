@@ -8,6 +8,7 @@ import { WORDINGS } from '../../src/page/reasons/wordings.ts';
 import { en, zh } from '../../src/page/words.ts';
 import { BrokerError, errorOfFailure, failureReplyOf } from '../../src/protocol/broker-error.ts';
 import { ACCESS } from '../../src/protocol/failures/access.ts';
+import { BUNDLES } from '../../src/protocol/failures/bundles.ts';
 import { CALLS } from '../../src/protocol/failures/calls.ts';
 import { brokerError } from '../../src/protocol/failures/errors.ts';
 import { OPERATIONS } from '../../src/protocol/failures/operations.ts';
@@ -64,7 +65,10 @@ test('every failure that the page can show has a reason', () => {
 });
 
 test('a reason is declared once, and its Chinese has the same values', () => {
-  equal([ACCESS, CALLS, OPERATIONS, SENDS, TOPICS].flatMap(Object.keys).length, CODES.length);
+  equal(
+    [ACCESS, BUNDLES, CALLS, OPERATIONS, SENDS, TOPICS].flatMap(Object.keys).length,
+    CODES.length,
+  );
   for (const code of CODES) deepEqual(marksIn(WORDINGS[code]), marksIn(REASONS[code][1]), code);
 });
 

@@ -80,6 +80,7 @@ export const aCommand: fc.Arbitrary<Command> = fc.oneof(
                   queueOffset: anOffset,
                   attempt: aU32,
                   deliveryId: aName,
+                  followingCount: fc.option(aU32, { nil: undefined }),
                   isSameAttempt: fc.constantFrom(true, undefined),
                   isSuspect: fc.constantFrom(true, undefined),
                   doubts: fc.constantFrom(
@@ -110,16 +111,37 @@ export const aCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record(
     {
       kind: fc.constant('acknowledge' as const),
+      holdingLetterIn: fc.option(aName, { nil: undefined }),
       isDead: aFlag,
       atMs: fc.option(aTimeMs, { nil: undefined }),
       group: aName,
       topic: aName,
       deliveries: fc.array(
-        fc.record({ queueId: aU32, queueOffset: anOffset, deliveryId: aName }, PLAIN),
-        {
-          maxLength: 3,
-        },
+        fc.record(
+          {
+            queueId: aU32,
+            queueOffset: anOffset,
+            deliveryId: aName,
+            followingCount: fc.option(aU32, { nil: undefined }),
+          },
+          PLAIN,
+        ),
+        { maxLength: 3 },
       ),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('letterEnd' as const),
+      deadLetterTopic: aName,
+      letterOffset: anOffset,
+      group: aName,
+      topic: aName,
+      queueId: aU32,
+      queueOffset: anOffset,
+      atMs: aTimeMs,
+      isDiscarded: fc.boolean(),
     },
     PLAIN,
   ),
@@ -289,6 +311,7 @@ export const aCommand: fc.Arbitrary<Command> = fc.oneof(
       lastDelayMs: aTimeMs,
       delaysMs: fc.array(fc.nat(), { minLength: 1 }),
       isWildcard: fc.boolean(),
+      holdsOrder: fc.boolean(),
       deadLetterTopic: aName,
     },
     PLAIN,
