@@ -142,7 +142,7 @@ export async function buildProgram(
       getOutHasColors: () => false,
       getErrHasColors: () => false,
     })
-    .configureHelp({ showGlobalOptions: true })
+    .configureHelp({ showGlobalOptions: true, minWidthToWrap: 30 })
     .showHelpAfterError('(see --help for usage)')
     .addOption(
       new Option('-o, --output <form>', 'output format; account also has csv')

@@ -51,10 +51,10 @@ const BATCHED_BURST_SIZE = 256;
 const BATCH_SIZE = 16;
 const GRPC_BATCH_SIZE = 128;
 const QUEUE_COUNT = 4;
-/** A round is long enough to contain periodic work, such as saving derived state. */
-const BURSTS_PER_ROUND = 32;
+/** A busy machine splits bursts over several entries. A round is short, so that some have no such burst. */
+const BURSTS_PER_ROUND = 4;
 /** The first rounds warm the brokers. */
-const ROUND_COUNT = 5;
+const ROUND_COUNT = 40;
 const BODY = Buffer.alloc(1_024, 'm');
 const DELAY_SECONDS = 3_600;
 const CODE_OK = 20_000;
