@@ -9,6 +9,7 @@
 import { CorruptionError } from '../../../../base/errors.ts';
 import { mapBounded } from '../../../../base/map-bounded.ts';
 import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
+import { bundleOfStored } from '../../../../protocol/bundles/bundle-records.ts';
 import {
   CHECK_TIMES_PROPERTY,
   MESSAGE_PROPERTY,
@@ -24,6 +25,7 @@ import {
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../../raft/entry.ts';
 import type { Command } from '../../../../store/state/features/commands.ts';
 import { replays } from '../../../../store/state/features/dead-letters/replay-table.ts';
+import { isPassedOn } from '../../../../store/state/features/holds/outbound.ts';
 import { recordsOf } from '../../../../store/state/features/records.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
@@ -160,10 +162,12 @@ function hasTwin({ hasEquals, isOnlyOfTry }: LostRecord): boolean {
 function isAlive({ state }: GroupContext, copy: StoredMessage, { form }: LostRecord): boolean {
   // After a replay or a purge, the message may have died again in just the same way.
   if (isLetter(copy) && isSettled(state, copy)) return false;
-  if (!isHeld(copy) || form === 'delayed') return true;
+  if (!isHeld(copy) || (form === 'delayed' && bundleOfStored(copy) === null)) return true;
+  const holdId = state.holds.nameOf(copy.topic, copy.physicalOffset) ?? copy.physicalOffset;
+  const hold = state.holds.get(copy.topic, holdId);
+  // A delayed part is passed on before it is due, perhaps to the broker group that has lost it.
+  if (form === 'delayed') return hold !== null && !isPassedOn(hold.outcome);
   // An ended transaction counts only by its message in a queue.
-  const holdId = state.holds.nameOf(copy.topic, copy.physicalOffset);
-  const hold = holdId === null ? null : state.holds.get(copy.topic, holdId);
   return hold !== null && hold.holdKind !== HOLD_KIND.ended;
 }
 
