@@ -52,16 +52,16 @@ const TOPIC_SETTINGS = {
     minMs: 1_000,
     // Ten years.
     maxMs: 3_660 * DAY_MS,
-    help: 'require the property ONCE_KEY, and store each key once within this period: 7d; makes the topic fixed; 0 turns it off',
+    help: 'idempotency window: require the property ONCE_KEY, and store each key once within this time, as in 7d; makes the topic fixed, permanently; 0 turns the window off',
     onText: (duration) => `stores each ONCE_KEY once within ${duration}`,
     offText: 'requires no ONCE_KEY',
     loss: 'older ONCE_KEY values',
     page: {
       en: {
-        label: 'ONCE_KEY period',
+        label: 'Idempotency window',
         warning: 'Older keys are forgotten. A send that repeats one is stored again.',
       },
-      zh: { label: 'ONCE_KEY 去重周期', warning: '较早的键将被遗忘，重复发送会被再次存储。' },
+      zh: { label: '幂等窗口', warning: '较早的键将被遗忘，重复发送会被再次存储。' },
     },
   },
 } as const satisfies Record<string, Declaration & (Duration | Switch)>;

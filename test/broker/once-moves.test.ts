@@ -75,7 +75,10 @@ test('a retirement moves the topic whole, and waits until its keys have left the
   await carryOut(moveTo('broker-b'));
   await send(b, keyed('a'));
   await consume(b);
-  match((await carryOut(retire('broker-b'))) ?? '', /the keys of payments to leave its period/);
+  match(
+    (await carryOut(retire('broker-b'))) ?? '',
+    /the keys of payments to leave its idempotency window/,
+  );
   match(owners(), /^(aa|cc)$/);
   await run(PERIOD_MS + 10_000);
   equal((await progress(retire('broker-b'))).isDone, true);

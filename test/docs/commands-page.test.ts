@@ -5,7 +5,7 @@ import { commandsPage } from './commands-page.ts';
 
 const PATH = 'docs/commands.md';
 
-test('docs/commands.md has the help of every command', async () => {
+test('docs/commands.md lists every command', async () => {
   const page = await commandsPage();
   if (process.env['UPDATE'] === '1') writeFileSync(PATH, page);
   ok(

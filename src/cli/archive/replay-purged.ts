@@ -53,7 +53,7 @@ export async function replayPurged(
   const { consumerGroup: group, into = topic } = options;
   const isDryRun = options.dryRun === true;
   if (into !== topic)
-    throw usageError('--purged puts messages back into their own topic', 'leave --into out');
+    throw usageError('--purged replays messages into their own topic', 'leave --into out');
   const archive = await openArchive(invocation, url, options);
   await archive.dataKeys();
   const { losses, unplacedCount } = await openLossesOf(invocation, topic, options);

@@ -14,9 +14,9 @@ export const bundlesZh: Readonly<Record<keyof typeof BUNDLES, string>> = {
   bundlePartTopic: '主题“{topic}”不接受消息包的部分。',
   bundleKeyTwice: '该主题中更早的部分也使用了键“{key}”。请为每个部分使用各自的键。',
   bundleKeyElsewhere:
-    '主题“{topic}”的键位于 Broker 组 {brokerGroup}。消息包中所有设有去重周期的主题必须位于同一个 Broker 组。请使用：mq-raft topic move',
+    '主题“{topic}”的键位于 Broker 组 {brokerGroup}。消息包中所有设有幂等窗口的主题必须位于同一个 Broker 组。请使用：mq-raft topic move',
   bundleNeedsPeriod:
-    '带键的消息包需要设有去重周期的主题，否则可能被存储两次。请发送到用以下命令创建的主题：mq-raft topic create {topic} --once 7d',
+    '带键的消息包需要设有幂等窗口的主题，否则可能被存储两次。请发送到用以下命令创建的主题：mq-raft topic create {topic} --once 7d',
   bundleTopicShared:
     '事务消息包需要仅供本应用发送的主题，因为事务回查会询问该主题的任意生产者。创建方法：mq-raft topic create %BUNDLE%NAME',
   bundleOnItsWay: '消息包已存储，但 Broker 组 {brokerGroup} 尚未确认其中的部分。所有部分都会送达。',

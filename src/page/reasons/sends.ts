@@ -98,11 +98,11 @@ export const sendsZh: Readonly<Record<keyof typeof SENDS, string>> = {
   onceOwnerSilent:
     'Broker 组 {brokerGroup} 此前拥有该主题，但没有答复是否已有这个键。没有存储任何内容。请重试。（<why>）',
   onceOwnerChanging:
-    '主题“{topic}”设有去重周期，但目前没有 Broker 组拥有它的全部队列。请重试。如果没有正在进行的迁移，请将主题迁移到一个 Broker 组。',
+    '主题“{topic}”设有幂等窗口，但目前没有 Broker 组拥有它的全部队列。请重试。如果没有正在进行的迁移，请将主题迁移到一个 Broker 组。',
   onceNeedsOwner:
-    '去重周期要求主题是位于一个 Broker 组的固定主题。请先完成：mq-raft topic move {topic} --fixed --to {brokerGroup}',
+    '幂等窗口要求主题是位于一个 Broker 组的固定主题。请先完成：mq-raft topic move {topic} --fixed --to {brokerGroup}',
   onceNeedsFixed:
-    '主题“{topic}”含有优先级、轻量主题、重试消息或死信，不能设置去重周期。请使用其他主题。',
+    '主题“{topic}”含有优先级、轻量主题、重试消息或死信，不能设置幂等窗口。请使用其他主题。',
   topicNotWritable: '主题“{topic}”不接受消息。',
   queueElsewhere:
     '主题“{topic}”的队列 {queueId} 未在此处开放<owner>。没有存储任何内容。请不指定 Broker 组重试。',

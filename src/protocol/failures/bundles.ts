@@ -31,11 +31,11 @@ export const BUNDLES = {
   ],
   bundleKeyElsewhere: [
     'forbidden',
-    'The keys of topic "{topic}" are in broker group {brokerGroup}. All topics of a bundle that have a period must be in one broker group. Use: mq-raft topic move',
+    'The keys of topic "{topic}" are in broker group {brokerGroup}. All topics of a bundle that have an idempotency window must be in one broker group. Use: mq-raft topic move',
   ],
   bundleNeedsPeriod: [
     'forbidden',
-    'A bundle with a key needs a topic with a period, or it would be stored twice. Send it to one that was made with: mq-raft topic create {topic} --once 7d',
+    'A bundle with a key needs a topic with an idempotency window, or it would be stored twice. Send it to one that was made with: mq-raft topic create {topic} --once 7d',
   ],
   bundleTopicShared: [
     'forbidden',

@@ -231,15 +231,15 @@ export const SENDS = {
   ],
   onceOwnerChanging: [
     'busy',
-    'Topic "{topic}" has a period for keys, and no broker group owns all its queues now. Try again. If no move is under way, move the topic to one broker group.',
+    'Topic "{topic}" has an idempotency window, and no broker group owns all its queues now. Try again. If no move is under way, move the topic to one broker group.',
   ],
   onceNeedsOwner: [
     'forbidden',
-    'A period for keys needs a fixed topic in one broker group. First let this finish: mq-raft topic move {topic} --fixed --to {brokerGroup}',
+    'An idempotency window needs a fixed topic in one broker group. First let this finish: mq-raft topic move {topic} --fixed --to {brokerGroup}',
   ],
   onceNeedsFixed: [
     'forbidden',
-    'Topic "{topic}" cannot have a period for keys, because it has priorities, lite topics, retries or dead letters. Use another topic.',
+    'Topic "{topic}" cannot have an idempotency window, because it has priorities, lite topics, retries or dead letters. Use another topic.',
   ],
   topicNotWritable: ['forbidden', 'Topic "{topic}" does not accept messages.'],
   queueElsewhere: [

@@ -384,7 +384,7 @@ test('a retirement says how long the topics of its broker group make it last', (
   });
   const [idle, owner] = driftOf(read(counted(2)), { ...seen, groups }, [], true).steps;
   match(idle?.remark ?? '', /^takes up to 10m /);
-  match(owner?.remark ?? '', /^takes up to 7d for the period of topic pay/);
+  match(owner?.remark ?? '', /^takes up to 7d for the idempotency window of topic pay/);
 });
 
 test('a machine is replaced before a retirement, also in the broker group that leaves', () => {

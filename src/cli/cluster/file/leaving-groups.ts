@@ -32,7 +32,7 @@ export function retirementText(group: RunningGroup | undefined): string {
     const { minRetentionMs, onceMs = 0, ownedQueueIds = [], unlistedCount = 0 } = topic;
     if (unlistedCount === 0 && ownedQueueIds.length === 0) return [];
     return [
-      { ms: onceMs, what: `the period of topic ${name}` },
+      { ms: onceMs, what: `the idempotency window of topic ${name}` },
       { ms: minRetentionMs, what: `the minimum retention of topic ${name}` },
     ];
   });

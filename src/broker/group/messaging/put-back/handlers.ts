@@ -270,5 +270,5 @@ function decoded(record: Uint8Array): StoredMessage {
 }
 
 function unfit(why: string): BrokerError {
-  return new BrokerError('badRequest', `These messages cannot be put back: ${why}.`);
+  return new BrokerError('badRequest', `These messages cannot be replayed: ${why}.`);
 }

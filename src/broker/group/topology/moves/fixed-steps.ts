@@ -98,7 +98,7 @@ function waitsBeforeSeal(
   return [from, to]
     .filter((group) => (held.get(group)?.onceMs ?? 0) !== onceMs)
     .map((group) => ({
-      what: `broker group ${group} to apply the period of ${topic}`,
+      what: `broker group ${group} to apply the idempotency window of ${topic}`,
       remedy: 'mq-raft catalogue show',
     }));
 }

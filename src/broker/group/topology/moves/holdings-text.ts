@@ -129,8 +129,8 @@ export function leftoversIn(facts: TopicFacts, brokerGroup: string): readonly Wa
     ],
     [
       here.keysKeptMs ?? 0,
-      `the keys of ${topic} to leave its period, ${minutesText(here.keysKeptMs ?? 0)} more`,
-      `wait, or shorten the period: mq-raft topic set ${word(topic)} --once DURATION`,
+      `the keys of ${topic} to leave its idempotency window, ${minutesText(here.keysKeptMs ?? 0)} more`,
+      `wait, or shorten the window: mq-raft topic set ${word(topic)} --once DURATION`,
     ],
   ] as const;
   const waits = kinds.flatMap(([count, what, remedy]) => (count > 0 ? [{ what, remedy }] : []));

@@ -68,7 +68,10 @@ export function planMove(facts: TopicFacts, aim: Aim): readonly Move[] {
       ...staying.map(({ brokerGroup }) => brokerGroup),
     ]);
     if (facts.onceMs && moves.length > 0 && owners.size > 1)
-      throw refusal(topic, 'it has a period for keys, so all its queues go to one broker group');
+      throw refusal(
+        topic,
+        'it has an idempotency window, so all its queues go to one broker group',
+      );
     const addedCount = movedIds.size;
     if (addedCount === 0 || placement.spans.length + addedCount <= MOVES.spansPerTopicMax)
       return moves;

@@ -44,7 +44,7 @@ export function periodWarnings(
   const owners = new Set(onceMs ? moves.flatMap(({ from }) => from) : []);
   return [...owners].map(
     (owner) =>
-      `${owner} keeps the ONCE_KEY values of ${topic} for one more period. Until then, sends are refused while ${owner} is down`,
+      `${owner} keeps the ONCE_KEY values of ${topic} for one more idempotency window. Until then, sends are refused while ${owner} is down`,
   );
 }
 
