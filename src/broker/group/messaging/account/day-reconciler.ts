@@ -8,7 +8,9 @@ import { type DayRule, UTC_DAYS } from '../../../../store/state/tables/account/f
 import type { GroupContext, LeaderTask } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 
-/** A group that has no leader for this long may begin a day at the wrong hour. */
+/**
+ * Day boundaries are recorded this far ahead. After a longer time without a leader, a day may begin at the wrong hour.
+ */
 const AHEAD_DAY_COUNT = 60;
 const PERIOD_MS = 10 * 60_000;
 

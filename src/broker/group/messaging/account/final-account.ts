@@ -1,4 +1,4 @@
-/** The side of a retiring broker group: all that it has counted, in pages for its successor (inherited.ts). */
+/** Run by a retiring broker group: exports its complete account, page by page, to its successor (inherited.ts). */
 import {
   ACCOUNT_LIMITS,
   type AccountExport,
@@ -150,7 +150,7 @@ function lossPage({ state, time }: Context, from: number): Page {
     if (key === null || row === null) continue;
     const parent = topicOfLiteHome(key.topic);
     const { places, ...loss } = lossOf(state, { ...key, ...row }, true);
-    // The successor keeps the loss in one row. Without its places, it can be undone only by its times.
+    // A loss must fit in one row at the successor. If its places are dropped, it can be undone only by time range.
     const runs = places?.runs.length ?? 0;
     const json = JSON.stringify({ day: key.day, ...loss, ...(runs <= ROW_RUNS_MAX && { places }) });
     runCount += runs;

@@ -1,6 +1,6 @@
 /**
- * The successor's side: it takes a broker group's account before that retires, and from then on answers in its name. Clients
- * ask for each retired group by itself, and add the parts as they do for the others.
+ * Run by the successor: copies the account of a broker group before that group retires, and then answers in its name.
+ * Clients query each retired group separately and sum the results, as they do for live groups.
  */
 
 import { LogIndex, type Term } from '../../../../base/units.ts';
@@ -140,7 +140,7 @@ export function inheritedAccountOf(
   };
 }
 
-/** Returns one more than a page, if there are more. */
+/** Returns at most a page plus one row. The extra row tells the caller that another page follows. */
 function groupAccountsOf(
   state: DerivedState,
   brokerGroup: string,

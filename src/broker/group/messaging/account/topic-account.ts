@@ -49,7 +49,7 @@ export const NO_TOPIC_COUNTS: TopicCounts = {
   conflicts: 0,
 };
 
-/** One topic of the store when a period began. */
+/** The topic or its lite home, as of the start of an accounting period. */
 interface Part {
   readonly topic: string;
   readonly topicNumber: number;
@@ -108,7 +108,7 @@ export function topicAccountOf(
   };
 }
 
-/** The broker groups whose successor this one is. */
+/** The retired broker groups that have this broker group as their successor. */
 export function retiredOf({ groupId, state }: Pick<GroupContext, 'groupId' | 'state'>): string[] {
   return [...state.rows(brokerGroups).rows()]
     .map(({ brokerGroup }) => brokerGroup)
@@ -163,7 +163,8 @@ function groupAccountOf(
   const { groupAccounts } = state.tables;
   const accounts = closing.map(({ topicNumber }) => groupAccounts.get({ topicNumber, group }));
   const isBroadcasting = state.pulling.isBroadcasting(group, closing[0]?.topic ?? '') === true;
-  // A group that reads only lite topics, or none of them, is owed nothing of the other kind.
+  // A consumer group counts only in the parts (the topic, its lite home) in which it has an account. Without any
+  // account, it counts in the topic itself.
   const isOwed = (at: number): boolean =>
     accounts.some((account) => account !== null) ? accounts[at] !== null : at === 0;
   const countsIn = (parts: readonly Part[]): GroupCounts =>
@@ -191,7 +192,7 @@ function countsOf({ account: { stored } }: Part, account: GroupAccountRow | null
   return account === null ? groupCountsOf(0, EMPTY_ACCOUNT) : groupCountsOf(stored, account);
 }
 
-/** No count is negative on the wire. An account that would make one does not balance. */
+/** The wire format has no negative counts, so they are clamped to 0. Such an account then shows as unbalanced. */
 export function groupCountsOf(storedCount: number, account: GroupAccountRow): GroupCounts {
   const { acknowledged, atStart, before, byOffset, dead, expired, filteredOut, inFlight } = account;
   const { purged, replayed, rewound, sentBack, sentBackDead, skipped } = account;

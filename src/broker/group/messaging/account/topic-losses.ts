@@ -39,7 +39,7 @@ export function topicLossesOf(
       next = row.number;
       break;
     }
-    // Every group has lost a held message.
+    // The loss of a held message has no queue, and affects every consumer group.
     const isWanted = group === null || row.group === group || row.queueId === NO_QUEUE;
     if (!isWanted) continue;
     const loss = lossOf(state, row, request.withPlaces === true);

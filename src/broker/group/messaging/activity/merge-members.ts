@@ -19,7 +19,7 @@ type Queue = GroupMember['queues'][number];
 /** Returns the members sorted by client id. */
 export function mergeMembers({ sessions, pollers, inFlightCounts }: MemberViews): GroupMember[] {
   const connected = new Map(sessions.map((session) => [session.clientId, session]));
-  // A poll is more recent than the subscriptions that the client announced when it started.
+  // The filter of a poll overrides the subscription that the client announced at its start, because it is newer.
   for (const { clientId, filter, topic: polled } of pollers) {
     const topic = topicOfLiteHome(polled) ?? polled;
     const known = connected.get(clientId) ?? withoutSession(clientId);
@@ -39,7 +39,10 @@ export function mergeMembers({ sessions, pollers, inFlightCounts }: MemberViews)
   }));
 }
 
-/** A classic client has one connection to a node, so two at the same node are two clients. */
+/**
+ * Finds client ids that several clients share. A classic client opens one connection per node, so two connections with
+ * one id at the same node are two clients.
+ */
 export function withSharedIds(
   members: readonly GroupMember[],
   nodes: readonly { readonly consumers: readonly ConnectedConsumer[] }[],

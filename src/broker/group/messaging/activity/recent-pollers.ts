@@ -14,6 +14,7 @@ interface Entry {
   endedAtMs: number;
 }
 
+/** Invariant: at most `POLLERS_MAX` entries. An entry stays while one of its polls is open. */
 export class RecentPollers {
   readonly #clock: Clock;
   readonly #entries = new Map<string, Entry>();

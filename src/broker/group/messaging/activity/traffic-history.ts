@@ -18,7 +18,7 @@ type Subject = Pick<TrafficHistoryRequest, 'of' | 'name'>;
 /** Converts messages a millisecond to thousandths of a message a second. */
 const RATE_SCALE = 1_000_000;
 
-/** The largest values of one figure. */
+/** The largest values of one metric, by name. Immutable. */
 class Largest {
   readonly #names: readonly string[];
   readonly #values: readonly number[];
@@ -34,7 +34,7 @@ class Largest {
     this.total = all.reduce((sum, [, value]) => sum + value, 0);
   }
 
-  /** null: the name may be among those that were left out. */
+  /** @returns null if the value is unknown: the list was truncated, and the name is not in it */
   of(name: string): number | null {
     return this.#values[this.#names.indexOf(name)] ?? (this.#isCut ? null : 0);
   }
@@ -60,6 +60,7 @@ interface Sample {
   readonly lag: Figure;
 }
 
+/** Invariant: at most `samplesMax` samples, in strictly ascending order of time. */
 export class TrafficHistory {
   readonly #context: GroupContext;
   readonly #lags: LagWatch;

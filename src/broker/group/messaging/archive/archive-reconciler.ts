@@ -21,6 +21,7 @@ const LEASE_MS = 4_000;
 /** Archives of one broker group that are written at the same time. */
 const URLS_MAX = 16;
 
+/** Invariant: each archive URL is leased to at most one archiver at a time. Leases end with the leadership. */
 export class ArchiveReconciler implements LeaderTask {
   readonly #context: GroupContext;
   /** Leases only save work. Two archivers that write at once do no harm. */
@@ -120,7 +121,7 @@ export class ArchiveReconciler implements LeaderTask {
 
   async #has(end: ArchiveReportRequest['end']): Promise<ArchiveStanding['hasEnd']> {
     const { replica, state } = this.#context;
-    // A restored group has the entries of the one that it replaces, but a stream of its own.
+    // A restored broker group shares old entries with the group that it replaces, but archives under a new cluster id.
     if (end?.clusterId !== replica.status().clusterId) return 'unknown';
     if (end.index > state.appliedIndex) return 'no';
     try {

@@ -1,4 +1,4 @@
-/** What the cluster's archive has of this log, by the recorded mark. */
+/** How much of this log the cluster's archive holds, according to the last recorded archive mark. */
 
 import { LogIndex, PhysicalOffset } from '../../../../base/units.ts';
 import { NO_ARCHIVE } from '../../../../protocol/archive-url.ts';

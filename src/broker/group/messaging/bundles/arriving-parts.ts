@@ -1,4 +1,7 @@
-/** Stores, each once, the parts that another broker group passes on for a topic that it knew as spread. They have no queue yet. */
+/**
+ * Stores bundle parts that another broker group forwards for a topic that it knew as spread. Each part is stored once,
+ * and its queue is chosen here.
+ */
 import { decodeMessageRecord } from '../../../../protocol/message/message-record.ts';
 import { contentsOf } from '../../../../protocol/message-contents.ts';
 import type { OutboundPassRequest } from '../../../../protocol/requests/moved-sends.ts';

@@ -101,7 +101,7 @@ export class Bundles implements BundleCommits {
     const messages = checkedPartsOf(bundle, request);
     const isHalf = bundle.isTransactional === true;
     const head = isHalf ? bundle : { ...bundle, body: summaryOf(bundle.body, messages) };
-    // The parts are charged in its place.
+    // The quota is charged for the parts, not for the bundle message.
     const send = pendingSendOf({ ...request, messages: [head], quotaUser: undefined });
     const sender = clientId === undefined ? null : senderOf(clientId);
     const key = bundle.userProperties[ONCE_PROPERTY.key] ?? null;
@@ -133,7 +133,8 @@ export class Bundles implements BundleCommits {
       refundUnstored();
     }
     if (send.refusal !== null) {
-      // The sender goes on as if the first bundle of the key were its own, and must not overtake it.
+      // After a key conflict, the sender treats the earlier bundle as its own. Wait for that bundle's parts, so that
+      // the sender's next messages cannot overtake them.
       if (hasReason(send.refusal, 'onceKeyConflict')) await this.allArrived(call);
       throw send.refusal;
     }
@@ -152,7 +153,8 @@ export class Bundles implements BundleCommits {
       throw brokerError('bundleForm');
     const { body, isTransactional, topic, userProperties } = bundle;
     checkBodySize(body.length, settings.get('body-size-bytes-max'));
-    // A check goes to any producer of the topic, and another application would roll the transaction back.
+    // A transaction check goes to any producer of the topic. On the shared topic, another application could get the
+    // check and roll the transaction back.
     if (isTransactional && topic === BUNDLE_TOPIC) throw brokerError('bundleTopicShared');
     if (ONCE_PROPERTY.key in userProperties && periodMsOf(state, topic) === 0)
       throw brokerError('bundleNeedsPeriod', {
@@ -161,7 +163,11 @@ export class Bundles implements BundleCommits {
     return bundle;
   }
 
-  /** The types of a topic bind the parts of classic producers too, because a part says that it is ordered. @throws BrokerError */
+  /**
+   * Unlike an ordinary classic send, a part states whether it is ordered, so the topic's message types apply to classic
+   * producers too.
+   * @throws BrokerError
+   */
   #checkTopic(message: OutgoingMessage): void {
     const { delays, state, time } = this.#options;
     const config = state.topic(message.topic);

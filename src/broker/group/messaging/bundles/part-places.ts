@@ -21,12 +21,15 @@ import { topicNotFound } from '../../core/metadata/metadata.ts';
 import { pendingSendOf } from '../produce/pending-send.ts';
 import { SendRights } from '../produce/send-rights.ts';
 
-/** No span has this epoch, so nothing takes such a hold for one of a fixed queue. */
+/**
+ * Marks an outbound hold of a spread topic. No span has this epoch, so it is never mistaken for a hold of a fixed
+ * queue.
+ */
 const NO_EPOCH = 0xffff_ffff;
 
 export interface PartRecord {
   readonly message: OutgoingMessage;
-  /** This is changed. */
+  /** Modified in place. */
   readonly record: Uint8Array;
 }
 
@@ -38,9 +41,12 @@ interface Share {
   sizeBytes: number;
 }
 
+/** Invariant: at most one catalogue look-up runs per topic. A cached order home is only a hint. */
 export class PartPlaces {
   readonly #context: GroupContext;
-  /** The order homes of spread topics in other broker groups. A group that is none any more passes the part on. */
+  /**
+   * Cached order homes of spread topics, by topic config. If an entry is stale, that broker group forwards the part.
+   */
   readonly #homes = new WeakMap<object, string>();
   readonly #finding = new Map<string, Promise<unknown>>();
   #nextQueue = 0;
@@ -103,7 +109,7 @@ export class PartPlaces {
     });
   }
 
-  /** A topic that a client has created may be in another broker group alone. */
+  /** Asks the catalogue first, because an auto-created topic may exist only in another broker group. */
   #find(topic: string): Promise<unknown> {
     const { catalogue, metadata } = this.#context;
     const finding =

@@ -40,11 +40,11 @@ export class Parts {
   readonly #options: PartsOptions;
   readonly #messages: readonly OutgoingMessage[];
   readonly #origin: Origin;
-  /** By position, the parts for topics with a period. They keep what their look-ups have found. */
+  /** The parts for topics with an idempotency window, by position. Each keeps the results of its key look-ups. */
   readonly #keyed = new Map<number, PendingSend>();
   /** By topic. Valid for one turn. */
   #judges = new Map<string, KeyedSends>();
-  /** It waits for `take`, because the retry of a stored bundle gets its receipt whatever has changed since. */
+  /** Thrown only by `take`: the retry of a stored bundle must get its receipt even if a part would now be refused. */
   #refusal: BrokerError | null = null;
 
   constructor(options: PartsOptions, messages: readonly OutgoingMessage[], origin: Origin) {

@@ -48,6 +48,7 @@ export const OUT_OF_ATTEMPTS: MoveConditions = {
   onMoved: () => undefined,
 };
 
+/** Invariant: `#openCount` and `#openBytes` cover exactly the background moves that have not ended. */
 export class DeadLetterMover {
   readonly #context: GroupContext;
   readonly #onIdle: () => void;
@@ -61,7 +62,7 @@ export class DeadLetterMover {
     this.#onIdle = onIdle;
   }
 
-  /** A mover whose moves in the background are counted apart from these. */
+  /** Returns a mover with a separate budget for background moves. */
   withOwnRoom(onIdle: () => void): DeadLetterMover {
     return new DeadLetterMover(this.#context, onIdle);
   }

@@ -179,7 +179,7 @@ export class DeadLetters {
     if (letter === null) return 'gone';
     const before = this.#replayOf(topic, offset);
     if (before?.runId === order.runId) return 'replayed';
-    // A copy in another topic has left the hold as it was.
+    // A replay to another topic does not release the message group, so a letter that still holds one stays open.
     const isHolding = holds(state, letter);
     const isOpen = before === null || (isHolding && order.copyTo === null);
     if (order.isDiscard) {
@@ -187,7 +187,7 @@ export class DeadLetters {
       return isOpen ? 'replayed' : 'before';
     }
     if (!isOpen && !order.isRepeated) return 'before';
-    // A retirement does not wait for a letter that was replayed before, and may already have made its last check.
+    // Retirement does not wait for letters that were already replayed, so it could miss this second replay.
     if (!isOpen && state.rows(brokerGroups).get({ brokerGroup: groupId })?.isLeaving) {
       throw brokerError('replayWhileLeaving', { brokerGroup: groupId });
     }
@@ -198,7 +198,7 @@ export class DeadLetters {
       atMs: time.nowMs(),
       runId: order.runId,
     };
-    // A run that follows an interrupted one has the same sender, and so finds the copy in another broker group.
+    // The sender id is deterministic, so that a rerun after an interruption finds its copy in another broker group.
     const { physicalOffset, storeTimestampMs } = letter.message;
     const sender = senderOf(
       `${groupId} ${physicalOffset} ${storeTimestampMs} ${before?.runId ?? ''}`,
@@ -250,7 +250,7 @@ export class DeadLetters {
     const topic = topicOfDeath(letter);
     const original = await this.#originalOf(letter, topic);
     const isPulled = (each: string) => replica.state.pulling.queues(group, each).size > 0;
-    // A member's own copy has become the letter, or the first release has written it.
+    // The letter names no original if it was made from a consumer's own copy, or written by the first release.
     const namesNone = !letter.death?.clientId && !namesOriginal(letter.message);
     const isUnnamed =
       original === null && (namesNone || hasOutlivedOriginal(this.#context, letter.message));
@@ -288,7 +288,7 @@ export class DeadLetters {
     const { log, state } = this.#context.replica;
     const unit = death?.topic === topic && state.queueUnit(topic, death.queueId, death.queueOffset);
     const died = unit ? await readMessage({ log, state }, unit) : null;
-    // If a retry has died, the consumer group must get the original of that.
+    // If the message that died was a retry copy, follow it back to the original.
     const found =
       died !== null && isOriginal(died, message)
         ? died

@@ -92,8 +92,10 @@ function letterOf(state: DerivedState, { group, letterOffset, letterTopicNumber 
 }
 
 /**
- * Nobody can replay or discard a letter that has expired or was purged, so its message is delivered again. The same sweep
- * removes the rows of holds that have ended otherwise. It runs only while there are rows.
+ * Redelivers the message of a holding dead letter that has expired or was purged, since nobody can replay or discard
+ * that letter. The sweep also removes the rows of holds that have ended in other ways.
+ *
+ * Invariant: at most one timer is armed, and only after the table was found to have rows.
  */
 export class LostLetters implements LeaderTask {
   readonly #context: GroupContext;

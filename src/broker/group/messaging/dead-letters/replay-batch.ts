@@ -19,8 +19,11 @@ type Discard = Extract<Command, { kind: 'letterEnd' }>;
 
 const OUTCOMES = { ok: 'replayed', held: 'held', gone: 'originalGone' } as const;
 
+/**
+ * Invariant: each queued command or copy is proposed at most once, because `commit` takes it before its first await.
+ */
 export class ReplayBatch {
-  /** Those of the redeliveries that are committed, by the offset of the letter. */
+  /** The outcomes of committed redeliveries, by the offset of the dead letter. */
   readonly outcomes = new Map<number, ReplayOutcome>();
   readonly term: Term;
   readonly #context: GroupContext;

@@ -25,7 +25,7 @@ const NEVER_MS = Number.NEGATIVE_INFINITY;
 /** Stands for "never" on the wire. */
 const AGE_MS_MAX = 2 ** 48;
 
-/** Half a minute of retries. */
+/** Covers about 30 s of retries. */
 const UNAPPLIED_TIMES_MAX = 64;
 
 export interface AccessFreshnessOptions {
@@ -46,6 +46,7 @@ interface Held {
   readonly resolve: (isConfirmed: boolean) => void;
 }
 
+/** Invariant: `#catalogueAtMs` never decreases. A change of the rules resets `#digest` and `#matchedAtMs` together. */
 export class AccessFreshness implements Freshness {
   readonly contact: LeaderContact;
   readonly #context: GroupContext;
@@ -61,12 +62,14 @@ export class AccessFreshness implements Freshness {
   /** The copy equalled the leader's after this time, and has not changed since. */
   #matchedAtMs = NEVER_MS;
   /**
-   * Time of the last proof before the copy changed while this node was behind. Until a later proof, the copy may be from
-   * any stage of the log.
+   * Set when the rules change while this node is behind: the time of the last proof of freshness. Until a newer proof,
+   * the rules may be any historical version from the log.
    */
   #stageAfterMs: number | null = null;
   #catalogueAtMs = NEVER_MS;
-  /** Times of the catalogue that came with rules which this node lacked, by question. */
+  /**
+   * Catalogue times from answers whose rules this node had not applied yet. Each counts once its question is confirmed.
+   */
   #unappliedTimes: { readonly number: number; readonly atMs: number }[] = [];
   #isStale = false;
 
@@ -233,7 +236,9 @@ export class AccessFreshness implements Freshness {
     return Math.max(this.contact.confirmedAtMs, this.contact.levelAtMs, this.#matchedAtMs);
   }
 
-  /** A node that replays the log can pass through the leader's present state, and continue to older ones. */
+  /**
+   * While a node replays the log, its rules can equal the leader's for a moment and then change to an older version.
+   */
   #onChange(): void {
     const { confirmedAtMs, hasKnownLeader, levelAtMs } = this.contact;
     const behindMs = this.#context.clock.monotonicMs() - Math.max(confirmedAtMs, levelAtMs);
@@ -253,7 +258,7 @@ export class AccessFreshness implements Freshness {
     const atMs = askedAtMs - catalogueAgeMs;
     this.#staleNodeIds = staleNodeIds;
     if (rulesDigest !== undefined && rulesDigest !== this.#ownDigest()) {
-      // If it were accepted now, this time would vouch for older rules, which an earlier answer has confirmed.
+      // Defer this catalogue time until the leader's rules are applied. Otherwise it would make older rules look fresh.
       const earlier = this.#unappliedTimes.slice(1 - UNAPPLIED_TIMES_MAX);
       this.#unappliedTimes = [...earlier, { number, atMs }];
       return;
@@ -287,7 +292,8 @@ export class AccessFreshness implements Freshness {
       this.#catalogueAtMs = Math.max(this.#catalogueAtMs, atMs);
       return false;
     });
-    // If this node is behind, another node serves the client better. Without an answer, an election may end in time.
+    // Release the held requests that this answer covers. If this node is behind, they fail, so that the client tries
+    // another node. Without an answer they keep waiting, because an election may end in time.
     for (const held of this.#held) {
       if (held.number <= (answered?.number ?? 0))
         this.#release(held, held.number <= this.contact.confirmedNumber);

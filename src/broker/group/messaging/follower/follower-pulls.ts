@@ -25,6 +25,9 @@ interface KeptPermit {
   nextOffset: LocalOffset | null;
 }
 
+/**
+ * Invariant: the permits are a bounded cache. A permit is used only while its topic number matches the applied state.
+ */
 export class FollowerPulls {
   readonly #context: GroupContext;
   readonly #pulling: Pick<Pulling, 'places' | 'pulls' | 'reader'>;

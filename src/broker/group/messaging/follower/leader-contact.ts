@@ -36,11 +36,11 @@ export interface ContactObserver {
 
 interface Target {
   readonly index: number;
-  /** A majority has confirmed it. Otherwise it is from the leader's status, and serves only for readiness. */
+  /** A majority has confirmed the index. If false, it comes from the leader's status and is used only for readiness. */
   readonly isProof: boolean;
 }
 
-/** Half a minute of retries. A node that is further behind gains nothing from an older position. */
+/** Covers about 30 s of retries. Older positions are of no use to a node that is further behind. */
 const UNREACHED_MAX = 64;
 
 export class LeaderContact {

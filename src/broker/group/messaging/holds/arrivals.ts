@@ -13,6 +13,7 @@ import { headsOf } from './outbox.ts';
 
 type Awaited = Pick<OutboundAwaitRequest, 'queues' | 'hopCount'>;
 
+/** Invariant: `#wakers` has one entry per waiting call. Every applied entry that ends a hold wakes them all. */
 export class Arrivals {
   readonly #context: GroupContext;
   /** One for each waiting call. */
@@ -63,12 +64,12 @@ export class Arrivals {
     const request = { kind: 'outboundAwait', queues, hopCount: hopCount + 1 } as const;
     const ask = async (name: string): Promise<void> => {
       const brokerGroup = state.successorsOf(name).at(-1) ?? name;
-      // As the heir of an addressee, this group may have passed the holds on again itself.
+      // This broker group may be the successor of the addressee, and may itself have forwarded the holds again.
       if (brokerGroup === groupId) return name === groupId ? undefined : this.of(request, call);
       try {
         await brokerGroups().ask(brokerGroup, request, call.remainingMs);
       } catch (cause) {
-        // Any other class of error would say that nothing was stored.
+        // The bundle is already stored, and any other error would tell the client that it is not.
         throw cause instanceof BrokerError
           ? brokerError('bundleOnItsWay', { brokerGroup }, { cause })
           : cause;

@@ -150,7 +150,7 @@ export class DueDeliverer {
     const holds = due.map(({ hold: { holdId } }) => ({ holdId }));
     const end = { kind: 'holdEnd', topic, holds, outcome: 'delivered', knownUntilMs: 0 } as const;
     const command = commandRecord(end);
-    // Nobody has the offset id of a retry.
+    // No producer has the offset id of a retry, so its record need not name its hold.
     const isRetry = groupOfRetryTopic(topic) !== null;
     const release = { topic, queueId, holds };
     await appendReleased(this.#context, release, {

@@ -51,8 +51,8 @@ export class DueHoldsTask implements LeaderTask {
 }
 
 /**
- * The outcome of a hold is kept for a while, to answer repeated requests. This deletes the expired ones, except those of
- * purged or recalled messages whose once key is within the period.
+ * The outcome of a hold is kept for a while, to answer repeated requests. This deletes the expired outcomes, except
+ * those of purged or recalled messages whose once key is still in the idempotency window.
  */
 async function forgetEnded(context: GroupContext): Promise<'done' | 'failed'> {
   const { state, time, proposer } = context;

@@ -26,6 +26,7 @@ const WAKING_RESULTS = new Set<RecordResult['kind']>([
   'adminApplied',
 ]);
 
+/** Invariant: at most one call of `work` runs at a time, and no timer is armed while it runs. */
 export class DueTimes {
   readonly #context: GroupContext;
   readonly #options: DueTimesOptions;

@@ -51,7 +51,7 @@ async function take(
   const { fresh, isPartial, lastHoldId } = missingOf(context, request);
   if (lastHoldId === undefined) return;
   const owner = fence.ownerElsewhere(topic, queueId);
-  // The queue is not adopted yet. Passing the messages on would send them back.
+  // This broker group has not adopted the queue yet. Forwarding the messages would return them to the sender.
   if (owner !== null && owner.epoch <= epoch) throw queueElsewhere(topic, queueId, owner);
   gate.requireRoom();
   const store = (messages: readonly Uint8Array[]) =>

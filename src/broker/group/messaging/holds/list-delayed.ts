@@ -155,7 +155,7 @@ async function holdsOfKey(
     if (place < oldest.physicalOffset) break;
     const holdId = state.holds.nameOf(topic, place);
     const hold = holdId === null ? null : state.holds.get(topic, holdId);
-    // Retention may have just carried it to the end of the log, where the search has been.
+    // Retention may have just rewritten the hold at the end of the log, which this search has already passed.
     if (hold === null) released.add(place);
     else if (hold.holdKind === HOLD_KIND.delivery && hold.dueMs >= fromMs)
       holds.set(hold.holdId, hold);

@@ -35,6 +35,7 @@ export interface LiteReconcilerOptions {
   readonly leave: (client: LiteClient) => Promise<unknown>;
 }
 
+/** Invariant: one sweep runs at a time. A client is removed only after it was silent in two consecutive sweeps. */
 export class LiteReconciler {
   readonly subscriptions: SubscriptionShares;
   readonly #context: GroupContext;

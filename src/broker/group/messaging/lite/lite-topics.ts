@@ -48,6 +48,7 @@ import { placeInHome } from './lite-place.ts';
 import { type LiteClient, LiteReconciler } from './lite-reconciler.ts';
 import { LiteUses } from './lite-uses.ts';
 
+/** Invariant: a change of a client's subscriptions evicts its entry in `#orderKeys` and raises `version`. */
 export class LiteTopics implements LeaderTask {
   /** Rises when `orderKeysFor` may change. */
   version = 0;

@@ -1,6 +1,8 @@
 /**
  * Keeps a lite topic from being forgotten while it is about to be used. A pending message carries the number of its
  * lite topic, so that number must not change meanwhile.
+ *
+ * Invariant: no use begins in a home while its lite topics are being forgotten. `#counts` has only positive counts.
  */
 export class LiteUses {
   /** The number of pending uses, by home and name. */

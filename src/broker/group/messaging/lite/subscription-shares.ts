@@ -1,8 +1,8 @@
 /**
- * Bounds the subscriptions in one home. The log names no user, so each consumer group stands for one.
+ * Limits the lite subscriptions in one home. The log records no user, so each consumer group is limited like a user.
  *
- * Only the total is stored. The subscriptions of a consumer group are counted only while the total is beyond the bound of one,
- * and then once between two sweeps.
+ * Only the total is stored. A consumer group's own subscriptions are counted only when the total exceeds the limit per
+ * user, and at most once between two sweeps.
  */
 import { type Bound, refusalOf } from '../../../../base/shares.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
@@ -17,10 +17,13 @@ export interface SubscriptionChange {
   readonly byCount: number;
 }
 
+/**
+ * Invariant: subscriptions count against the limit from the moment they are proposed. `#proposed` has no zero entries.
+ */
 export class SubscriptionShares {
   readonly #state: DerivedState;
   readonly #bound: Bound;
-  /** By home and consumer group. Too high by those of consumers that have left since. */
+  /** Cached counts, by home and consumer group. They still include consumers that have left since the last sweep. */
   readonly #counted = new Map<string, number>();
   /** Subscriptions on their way into the log, by home, and by home and consumer group. */
   readonly #proposed = new Map<string, number>();

@@ -27,8 +27,8 @@ export type Contents = Pick<KeyHolder, 'contents' | 'head'>;
 export type Differences = readonly string[];
 
 /**
- * No head has these. A commit or a replay adds the last three.
- * Frozen: broker groups compare digests with those of 0.5.0.
+ * Properties that are left out of the comparison. A commit or a replay adds the last three. Do not change the set:
+ * broker groups compare digests with those of 0.5.0.
  */
 const NOT_IN_HEAD: ReadonlySet<string> = new Set([
   ...['traceparent', 'tracestate', 'baggage', 'b3', 'sw8', 'sw8-correlation', 'sw8-x'],
@@ -72,7 +72,7 @@ export async function differencesOf(
   message: OutgoingMessage,
 ): Promise<Differences> {
   const head = headOf(message);
-  // Under the first message's head, the digest can differ only by the body.
+  // Hash this body with the first message's head, so that only the body can make the digests differ.
   const isSame = (await digestOf(options, first.head, message)) === first.contents;
   const a = partsOf(countedOf(options, first.head, message.topic));
   const b = partsOf(countedOf(options, head, message.topic));

@@ -1,6 +1,7 @@
 /**
- * The keys that a topic's earlier owners have. They sealed their queues before this broker group adopted them, so they
- * take no new key, and "not here" is final. Each is asked until its newest key has left the period.
+ * Looks up once keys at the earlier owners of a topic. They sealed their queues before this broker group adopted them,
+ * so they accept no new key and "not found" is final. An owner is asked until its newest key has left the idempotency
+ * window.
  */
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { nameHandle } from '../../../../protocol/message/named-handle.ts';
@@ -24,7 +25,11 @@ interface Question {
   readonly answered: Promise<ReadonlyMap<number, KeyHolder>>;
 }
 
-/** Valid for one layout of one topic. */
+/**
+ * Valid for one layout of one topic.
+ *
+ * Invariant: an entry of `#newestMs` is never earlier than that owner's newest key, so no owner is skipped wrongly.
+ */
 export class EarlierKeys {
   readonly #context: GroupContext;
   readonly #layout: TopicLayout;
@@ -92,7 +97,10 @@ export class EarlierKeys {
     return byNumber;
   }
 
-  /** A broker group retires only after its keys have left the period. Those of a lost one are lost with their messages. */
+  /**
+   * A broker group retires only after its keys have left the idempotency window. The keys of a lost broker group are
+   * lost with its messages.
+   */
   async #ask(brokerGroup: string, keys: readonly SoughtKey[]): Promise<Answer> {
     const { brokerGroups, groupId, state } = this.#context;
     if (state.listedGroup(brokerGroup)?.heir) return NO_KEYS;

@@ -1,8 +1,9 @@
 /**
- * Decides whether a once key is free, for sends and for old messages that are put back (ADR-33).
+ * Decides whether a once key is free, for new sends and for replayed messages (ADR-33).
  *
- * Invariant: a key is claimed in a turn in which this broker group owns every queue of the topic, the earlier owners have
- * reported it absent since that ownership began, and no record or claim here has it. The claim lasts until the record is applied.
+ * Invariant: a key is claimed in a turn in which this broker group owns every queue of the topic, the earlier owners
+ * have reported it absent since that ownership began, and no record or claim here has it. The claim lasts until the
+ * record is applied.
  */
 import type { Timing } from '../../../../protocol/message-contents.ts';
 import type { KeyHolder } from '../../../../protocol/requests/once-keys.ts';
@@ -53,7 +54,7 @@ export class KeyRegister {
   readonly #context: GroupContext;
   readonly #own: OwnKeys;
   readonly #earlier = new WeakMap<TopicLayout, EarlierKeys>();
-  /** By key alone: the same key in another topic only waits for one commit. */
+  /** Keyed without the topic. A send with the same key in another topic merely waits for one commit. */
   readonly #claims = new Map<string, Promise<void>>();
 
   constructor(context: GroupContext) {
@@ -135,7 +136,8 @@ export class KeyRegister {
     const here = state.tables.onceKeys.mayHave(topicNumber, use.key)
       ? await this.#own.find(topic, sought)
       : null;
-    // What this broker group passed on as a former owner may have reached another one after its answer.
+    // A held message that this broker group forwarded may have reached another owner after that owner answered, so ask
+    // again.
     const other = here?.holder?.stage === 'passed' ? await earlier.find(sought) : before;
     const found = here?.holder ? combined(other, here.holder) : other;
     const holder = found?.stage === 'passed' ? null : found;

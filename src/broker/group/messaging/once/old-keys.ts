@@ -1,4 +1,7 @@
-/** The keys of messages that were accepted earlier, and are put back or passed on to a topic with a period. */
+/**
+ * Checks the once keys of already accepted messages that are replayed or forwarded to a topic with an idempotency
+ * window.
+ */
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { addresseeOf } from '../../../../protocol/message/addressee.ts';
 import {
@@ -46,7 +49,10 @@ export function needsKey(state: DerivedState, message: StoredMessage): boolean {
   return onceKeyOf(message) !== null && periodMsOf(state, message.topic) > 0;
 }
 
-/** Two messages with one key are the same payment if they were stored less than a period apart. @throws BrokerError */
+/**
+ * Two messages with the same key are duplicates if they were stored less than one idempotency window apart.
+ * @throws BrokerError
+ */
 export async function storeUnlessTaken(
   { state, time }: GroupContext,
   keys: KeyRegister,
@@ -70,7 +76,8 @@ export async function storeUnlessTaken(
     requireDecided(use);
     return { key, holder, isEqual, differences };
   }
-  // The key stays free after its period, and after a copy that only one consumer group gets.
+  // Store the message without its key if a later message holds the key, if its idempotency window has ended, or if the
+  // copy is for one consumer group only.
   if (holder !== null || untilMs <= time.nowMs() || addresseeOf(message) !== null)
     return store({ ...message, sysFlag: message.sysFlag & ~SYS_FLAG.keyed });
   const begun = store(message);

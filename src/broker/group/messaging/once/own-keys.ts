@@ -1,7 +1,7 @@
 /**
- * Which message has a key in this broker group's log. A message in a queue has it for the period, even after a purge. A
- * held one has it while it waits, and then hands it to its record in the queue, or frees it by a rollback or recall.
- * A recalled one still has it against its own repeats.
+ * Finds the message that holds a once key in this broker group's log. A queued message holds its key for the
+ * idempotency window, even after a purge. A held message holds it while it waits; the key then passes to the queued
+ * record, or a rollback or recall frees it. After a recall, the key still blocks repeats of the recalled message.
  */
 import { viewOf } from '../../../../base/bytes.ts';
 import { CorruptionError } from '../../../../base/errors.ts';
@@ -46,12 +46,15 @@ export interface SoughtKey {
 interface Found {
   /** Its physical offset is the local one. */
   readonly holder: KeyHolder | null;
-  /** The newest record with the key; -1 without one. The result holds as long as no newer one exists. */
+  /**
+   * Physical offset of the newest record with the key; -1 if none. The result is valid until a newer record appears.
+   */
   readonly newestOffset: number;
 }
 
 type HoldRow = Omit<Hold, 'physicalOffset'>;
 
+/** Invariant: at most `searchesMax` searches run at a time. */
 export class OwnKeys {
   readonly #context: GroupContext;
   /** Each search waits for the one that began `searchesMax` before it. */
@@ -60,7 +63,7 @@ export class OwnKeys {
 
   constructor(context: GroupContext) {
     this.#context = context;
-    // A follower loads the filter too, so that it has it when it is elected.
+    // Followers load the filter too, so that it is ready when they become leader.
     context.replica.onApplied(() => {
       if (context.state.tables.onceKeys.awaitsLoad) this.#loadFilter();
     });
@@ -98,7 +101,7 @@ export class OwnKeys {
     const { onceKeys } = this.#context.state.tables;
     runInBackground(() =>
       onceKeys.load().catch((error: unknown) => {
-        // The node stops, or has another database with a filter of its own.
+        // The node is stopping, or has switched to another database, which has its own filter.
         if (!(error instanceof ViewRevoked)) throw error;
       }),
     );
@@ -135,7 +138,7 @@ export class OwnKeys {
         { stage, storedMs: message.storeTimestampMs, tries },
         await describeContents(this.#context, contentsOf(message)),
       );
-      // A restored broker group may have passed on a message again that is in a queue here.
+      // A restored broker group may have forwarded a message a second time. A queued copy here then takes precedence.
       if (stage === 'outbound' || stage === 'passed') leaving ??= holder;
       else if (leaving === null || (!isHeld(message) && (await this.#isAlike(leaving, message))))
         return { holder, newestOffset };
@@ -186,7 +189,10 @@ export function tryNamesOf(message: OutgoingMessage, sender: string | null) {
   };
 }
 
-/** A retry's local transaction begins after its answer. A check that comes before its end would roll the message back. */
+/**
+ * The tries that may take over this half message. A retry of the call may do so only well before the first check: its
+ * local transaction starts after our answer, and a check before that ends would roll the message back.
+ */
 function triesOf(
   { time, transactions }: GroupContext,
   message: StoredMessage,

@@ -1,4 +1,4 @@
-/** The once-key period of a topic, and how far back its keys are remembered. */
+/** The idempotency window of a topic (`period` in the code), and how far back its once keys are remembered. */
 
 import { ONCE_SINCE_SETTING } from '../../../../protocol/topic-settings.ts';
 import type { DerivedState } from '../../../../store/state/derived-state.ts';
@@ -10,7 +10,7 @@ export function periodMsOf(state: DerivedState, topic: string): number {
   return topicSetting(state.tables, state.topicNumber(topic), 'onceMs');
 }
 
-/** The earliest time that the period and all periods before it have covered without a gap. */
+/** The earliest time since which keys are known without a gap, across all changes of the idempotency window. */
 export function coveredFromMs(state: DerivedState, topic: string, nowMs: number): number {
   const row = state
     .rows(settingRows)

@@ -12,7 +12,7 @@ import type { OutgoingMessage } from '../../../common/broker-api.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { describeContents, differencesOf } from './contents.ts';
 
-/** Whether the outcome of a hold has to be kept for the period. */
+/** Whether the outcome of a hold must be kept for the idempotency window. */
 export function keepsKey({ featureLevel }: DerivedState, outcome: string): boolean {
   return outcome === PURGED || (outcome === RECALLED && featureLevel >= LEVEL_OF.timers);
 }

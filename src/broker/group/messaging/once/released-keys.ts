@@ -1,6 +1,7 @@
 /**
- * A restore or a site failover can bring back a held message that another owner of the topic has queued since. If the topic
- * has come back here, this broker group passes the message to itself, because arriving messages are compared with the keys.
+ * A restore or a site failover can bring back a held message that another owner of the topic has queued since. If this
+ * broker group owns the topic again, it forwards the message to itself, because forwarded messages are checked against
+ * the once keys.
  */
 import { type PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
 import { historyOf, isSuccessor } from '../../../../store/state/features/placement/histories.ts';
@@ -43,7 +44,7 @@ function mayBeQueuedElsewhere(
   if (periodMsOf(state, topic) === 0 || !isSuccessor(historyOf(replica.status()))) return false;
   const open = state.layout(topic)?.queues[queueId]?.open;
   if (!open?.epoch || fence.ownerElsewhere(topic, queueId) !== null) return false;
-  // A hold that follows a message of the open span has had no other owner.
+  // A hold that is newer than a message of the open span cannot have been queued by another owner.
   const first = Math.max(open.localFirst, state.queueRange(topic, queueId).min);
   const unit = state.queueUnit(topic, queueId, QueueOffset(first));
   return unit === null || holds.some(({ holdId }) => holdId < unit.physicalOffset);

@@ -6,6 +6,10 @@ import type { KeyRepeats } from '../../../../store/state/features/account/key-re
 import type { GroupContext } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 
+/**
+ * Invariant: at most one proposal is in flight. A count leaves `#unwritten` before it is proposed, so none is written
+ * twice.
+ */
 export class RepeatCounter {
   readonly #context: GroupContext;
   /** By topic number, so that a later topic with the same name inherits nothing. */

@@ -88,7 +88,7 @@ export class ChangeInvisible {
     const group = state.group(handle.group);
     if (typeof inFlight === 'string' || group === null) return false;
     if (!inFlight.autoRenew && !isReported) return false;
-    // An earlier attempt may yet be given back (suspects.ts).
+    // An earlier attempt is in doubt and may still be refunded (suspects.ts).
     if (inFlight.doubts !== undefined) return false;
     return isExhausted(nextAttemptOf(inFlight), group, handle.topic === deadLetterTopicOf(group));
   }

@@ -59,13 +59,13 @@ export interface DeliveryPlan {
 
 type PassedOn = Partial<Record<'left' | 'unwanted', { readonly queueOffset: QueueOffset }[]>>;
 
-/** The next new message that a queue can give. */
+/** The next new message that a queue can deliver. */
 interface Head {
   readonly view: QueueView;
   unit: QueueUnit;
 }
 
-/** No opening lists it, so it waits only where all message groups do. */
+/** A key that no `Opening` lists, so it waits only where all message groups wait. */
 const ANY_KEY = -1;
 
 export interface PlanOptions {
@@ -136,6 +136,10 @@ function byPriority(
   return [...ofPriority.map((view) => [view]), others];
 }
 
+/**
+ * Builds the plan of one poll. Invariant: the picks stay within `countMax`, and within `batchSizeBytesMax` unless there
+ * is only one.
+ */
 class Planner {
   readonly #viewCount: number;
   /** The queues of the priority that is being planned. */
@@ -231,7 +235,7 @@ class Planner {
     if (unit === null || this.#options.matcher.glance(unit) !== false) return false;
     if (this.#isClaimed(view, expired.queueOffset, unit) || this.#stopsAt(view, unit)) return false;
     this.#passOn(view, 'unwanted', expired.queueOffset);
-    // The next one in the order of the queue may be outside the window.
+    // The next message in queue order may lie outside the due window, so block the queue for this round.
     if (view.isCut) view.isBusy = true;
     return true;
   }
@@ -473,7 +477,7 @@ class Planner {
   }
 }
 
-/** Takes the first among equally old heads. Its move to the end lets the others have their turn. */
+/** Returns the oldest head, the first on a tie, and moves it to the end of the list, so that tied queues take turns. */
 function oldestMovedLast(heads: Head[]): Head {
   // The list is not empty, and all indexes are below its length.
   let found = 0;

@@ -81,7 +81,10 @@ export function dueInWindow(queues: readonly DueQueue[], options: WindowOptions)
   return { queues: seen, hasBacklog, nextPlace };
 }
 
-/** Order goes by offset, and the window by deadline. So it needs the first of the queue, and of each message group in it. */
+/**
+ * The due deliveries that come first in their queue or message group. Ordering goes by offset and the window by
+ * deadline, so the window could miss them.
+ */
 function firstsFor(
   part: readonly InFlight[],
   { deliveries, order }: InFlightMessages,

@@ -17,6 +17,10 @@ export interface IdlePollsOptions {
   readonly lite: Pick<LiteTopics, 'orderKeysFor' | 'version'>;
 }
 
+/**
+ * Invariant: a poll is either in `#others`, or in `#filed` and in the lists that its entry there names. No list is
+ * empty.
+ */
 export class IdlePolls {
   readonly #state: DerivedState;
   readonly #options: IdlePollsOptions;
@@ -25,7 +29,7 @@ export class IdlePolls {
   readonly #byOrderKey = new Map<number, Set<Poll>>();
   readonly #filed = new Map<Poll, string | ReadonlySet<number>>();
   readonly #others = new Set<Poll>();
-  /** What the lite polls were filed by. */
+  /** The version of the lite subscriptions under which the lite polls were filed. */
   #version = '';
 
   constructor(state: DerivedState, options: IdlePollsOptions) {
@@ -87,7 +91,7 @@ export class IdlePolls {
       }
     }
     yield* this.#others;
-    // Any lite poll passes the messages that none of them wants.
+    // Plan one lite poll anyway, to move the consumer group past messages that no poll wants.
     const [first] = this.#filed;
     if (first !== undefined && typeof first[1] !== 'string') yield first[0];
   }
@@ -121,7 +125,7 @@ function addTo<Key>(lists: Map<Key, Set<Poll>>, key: Key, poll: Poll): void {
   lists.set(key, (lists.get(key) ?? new Set<Poll>()).add(poll));
 }
 
-/** The list then comes last, so that filters which want the same messages take turns. */
+/** Also moves the list to the end of the map, so that filters that match the same messages take turns. */
 function takeFrom<Key>(lists: Map<Key, Set<Poll>>, key: Key, poll: Poll): void {
   const polls = lists.get(key);
   lists.delete(key);

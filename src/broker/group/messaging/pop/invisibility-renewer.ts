@@ -44,6 +44,10 @@ interface Sweep {
   movedCount: number;
 }
 
+/**
+ * Invariant: a step of the sweep examines at most `dueLookedAtMax` deliveries. `#unswept` keeps the position for the
+ * next.
+ */
 export class InvisibilityRenewer implements LeaderTask {
   readonly #context: GroupContext;
   readonly #deadLetterMover: DeadLetterMover;
@@ -56,7 +60,7 @@ export class InvisibilityRenewer implements LeaderTask {
 
   constructor(context: GroupContext, deadLetterMover: DeadLetterMover, suspects: Suspects) {
     this.#context = context;
-    // A mover of its own leaves the dispatchers room for their dead letters.
+    // A separate budget, so that the sweep cannot use up the dispatchers' room for dead-letter moves.
     this.#deadLetterMover = deadLetterMover.withOwnRoom(() => {
       if (this.#waitsForRoom) this.#scans.wake();
     });
@@ -66,7 +70,8 @@ export class InvisibilityRenewer implements LeaderTask {
   }
 
   start(): void {
-    // Absorbs a clock correction from before this leadership: the last leader already moved the deadlines.
+    // Reading the time consumes any clock correction from before this leadership. The previous leader has already moved
+    // the deadlines for it.
     this.#context.time.nowMs();
     this.#scans.start(AUTO_RENEW.scanPeriodMs);
   }
@@ -146,7 +151,7 @@ export class InvisibilityRenewer implements LeaderTask {
   #moveIfOver(message: InFlightMessage, sweep: Sweep, nowMs: number): void {
     const { group, topic } = message;
     sweep.lookedAtCount++;
-    // A dead letter has nowhere left to go.
+    // A message in the consumer group's own dead-letter topic cannot be dead-lettered again.
     if (topic.topic === deadLetterTopicOf(group) || this.#isLocked(message)) return;
     const next = this.#suspects.judge(message, nowMs);
     const isOver = next !== null && isExhausted(next.attempt, group, false);
@@ -162,7 +167,10 @@ export class InvisibilityRenewer implements LeaderTask {
     });
   }
 
-  /** Without this, each delivery and every ordered message behind it would wait `byMs` longer. */
+  /**
+   * Moves deadlines back after the clock was set back. Otherwise each delivery, and every ordered message behind it,
+   * would wait `byMs` longer.
+   */
   #bringForward(byMs: number): void {
     if (!this.#scans.isStarted) return;
     this.#unswept = null;

@@ -46,6 +46,7 @@ interface Attempts {
 
 const SAME_HANDLE = { newDeliveryId: null, isSuspended: false } as const;
 
+/** Invariant: the index is only a cache of the log, valid for one term. It is rebuilt from the in-flight messages. */
 export class LostAnswers {
   readonly #context: GroupContext;
   readonly #attempts = new LruCache<string, Attempts>(LOST_ANSWERS.lanesMax);
@@ -75,7 +76,8 @@ export class LostAnswers {
     { isRetry, signal }: { readonly isRetry: boolean; readonly signal: AbortSignal },
   ): Promise<readonly DeliveredMessage[]> {
     const { deliveries, wasRepeated } = attempt;
-    // A try that was repeated on its way can arrive after a later one, whose messages the client is working on.
+    // A try that a node resent can arrive after a later try whose messages the client is processing, so it does not
+    // show that the answer was unreadable.
     const isUnreadable = wasRepeated && !isRetry;
     const count = isUnreadable ? Math.floor(deliveries.length / 2) : deliveries.length;
     const next = { deliveries: deliveries.slice(0, count), wasRepeated: false };
@@ -106,8 +108,8 @@ export class LostAnswers {
   }
 
   /**
-   * Also forgets what a simultaneous repeat has made of the attempt. Otherwise the two would replace each other's entry for
-   * ever, and block the event loop.
+   * Also deletes an entry that a concurrent repeat derived from this attempt. Otherwise the two calls would replace
+   * each other's entry for ever, and block the event loop.
    */
   #forget(request: ReceiveRequest, { deliveries }: Attempt): void {
     const byName = this.#attempts.get(laneOf(request))?.byName;
@@ -177,7 +179,7 @@ export class LostAnswers {
     });
   }
 
-  /** Only a message that the client could not read on its own uses an attempt. */
+  /** Returns a message to the queue. That costs an attempt only if the message was alone in the unreadable answer. */
   async #giveBack(request: ReceiveRequest, name: DeliveryName, isAlone: boolean): Promise<void> {
     const { replica, locks } = this.#context;
     const { group, topic, queueId, queueOffset } = name;

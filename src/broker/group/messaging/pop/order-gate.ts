@@ -59,6 +59,10 @@ interface Round {
   readonly missedResets: Map<string, SpanResetRequest['queues'][number][]>;
 }
 
+/**
+ * Invariant: a span is released only by a command in the log. Both caches may be lost at any time; that only repeats an
+ * inquiry.
+ */
 export class OrderGate {
   readonly #context: GroupContext;
   readonly #conversions: ConversionGate;
@@ -129,7 +133,10 @@ export class OrderGate {
     return { ends, openings, retryInMs: null };
   }
 
-  /** Message groups have always been in the home, so only a consumer that reads whole queues in order waits. */
+  /**
+   * The gate while a spread topic becomes fixed. Message groups were always stored in the home, so only consumers that
+   * read whole queues in order must wait.
+   */
   #converting(group: string, topic: string): Closed {
     const { state } = this.#context;
     const isOrderly = hasTrait(state, group, topic, TRAIT.orderly);

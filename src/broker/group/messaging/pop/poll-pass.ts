@@ -25,10 +25,11 @@ export function noFindings(): Findings {
   return { ...flags, isBusy: false, stopped: null };
 }
 
+/** Invariant: a pass visits at most as many polls as were waiting when it began, so it always ends. */
 export class PollPass {
   /** Those of all rounds so far. */
   readonly findings = noFindings();
-  /** The first round may make do with the polls that are worth planning (idle-polls.ts). */
+  /** The first round may be limited to the polls that are worth planning (idle-polls.ts). */
   isFirstRound = true;
   readonly #rest: Iterator<Poll, undefined>;
   /** Polls that come later must not keep the pass from ending. */

@@ -53,6 +53,7 @@ export function nameOf({
   return `${clientId.length} ${clientId}${attemptId}`;
 }
 
+/** Invariant: a poll settles exactly once. It does not time out while a round is delivering to it. */
 export class Poll {
   readonly request: ReceiveRequest;
   readonly matcher: Matcher;

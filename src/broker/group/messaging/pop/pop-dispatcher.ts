@@ -87,7 +87,10 @@ export class PopDispatcher {
   #startQueue = 0;
   /** The last pass left a poll waiting because of a suspect. */
   #isWithholding = false;
-  /** How often the wide window may still reach its end. By the second time, the polls have seen all since the last change. */
+  /**
+   * How many more times the wide window may wrap around. After two laps, the polls have seen every expired delivery
+   * since the last change.
+   */
   #lapsLeft = 0;
 
   constructor(context: GroupContext, options: PopDispatcherOptions) {
@@ -163,7 +166,7 @@ export class PopDispatcher {
       if (pass === null) this.#dirty = false;
       pass ??= new PollPass(this.#polls);
       try {
-        // A commit has let other work go on.
+        // A round that awaited a commit has yielded to the event loop, so a new time slice begins.
         if (await this.#round(pass)) slices = null;
       } catch (error) {
         if (!isExpected(error)) throw error;
@@ -207,7 +210,7 @@ export class PopDispatcher {
     this.#startQueue += planned.length;
     const releases = this.#lockRedeliveries(planned);
     try {
-      // The next round plans for the polls that are left out, from the same queue on.
+      // Rewind the rotation for the plans that were left out, so that the next round starts at the same queue.
       await this.#delivery.deliver(term, planned, (count) => {
         this.#startQueue -= count;
       });
@@ -349,7 +352,7 @@ export class PopDispatcher {
     }
     findings.isWithholding = round.isWithholding;
     findings.isBusy = found.size > 0;
-    // If the chosen polls were too many, the pass goes on with all.
+    // If the round could not plan all chosen polls, the pass continues with every poll.
     if (chosen !== null) pollCount = isCut ? 0 : Infinity;
     if (survey.views.some(mayDeliver)) return { planned, unread, findings, pollCount };
     // The polls that were empty before need not be visited, however many they are.
@@ -386,7 +389,10 @@ export class PopDispatcher {
     poll.onNothingFound(why);
   }
 
-  /** A member that pulls gets such a message only if it takes over. @returns whether there is one */
+  /**
+   * Reports messages that wait for another member's filter: a pull member gets them only after a takeover.
+   * @returns whether the plan has such a message
+   */
   #noteClaims({ claims }: DeliveryPlan): boolean {
     const { group, topic } = this.#options;
     for (const [queueId, { claim, queueOffset }] of claims)

@@ -90,7 +90,7 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
     }
     due.sort((a, b) => a.expired.queueOffset - b.expired.queueOffset);
     const nextMs = progress.deliveries.nextDueAfter(nowMs);
-    // The hold of a dead letter ends later than a timer can.
+    // A delivery that a dead letter holds has a deadline beyond the range of a timer.
     const latestMs = nowMs + CONSUME_LIMITS.invisibleMsMax;
     if (nextMs !== null) nextExpiryMs = Math.min(nextExpiryMs ?? latestMs, nextMs);
     // Retention may have removed messages that the group never read.

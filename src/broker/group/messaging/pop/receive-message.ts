@@ -61,6 +61,10 @@ export interface ReceiveContext {
 
 const NOTHING: Received = { kind: 'received', messages: [] };
 
+/**
+ * Invariant: there is at most one dispatcher per topic and consumer group. `#deliveryCount` only grows, so no delivery
+ * id is reused.
+ */
 export class ReceiveMessage {
   readonly pollers: RecentPollers;
   readonly suspects: Suspects;
@@ -69,7 +73,7 @@ export class ReceiveMessage {
   readonly #options: ReceiveMessageOptions;
   /** Dispatchers by topic, then by consumer group. */
   readonly #dispatchers = new Map<string, Map<string, PopDispatcher>>();
-  /** By lane. A window outlives its dispatcher, which a poll without a waiting time does not keep. */
+  /** By lane. Kept here because a dispatcher is dropped when idle, which is after every poll that does not wait. */
   readonly #windows = new LruCache<string, DueWindow>(STEPS.windowsMax);
   readonly #lostAnswers: LostAnswers;
   readonly #orderGate: OrderGate;
@@ -108,7 +112,7 @@ export class ReceiveMessage {
     checkReceive(asked);
     const matcher = this.#matchers.of(asked);
     const skipEnd = matcher.takesAll ? Infinity : this.#skipEndOf(asked, context.isRetry);
-    // A node repeats a waiting poll after an election, also if its client has died silently.
+    // A node resends a waiting poll after an election even if the client has died, so a retry is no sign of life.
     if (!context.isRetry) clients.seen(asked.clientId, asked.quotaUser);
     checkReadable(replica.state.topic(asked.topic), asked.topic);
     const request = await lite.pollOf(asked);
@@ -235,7 +239,7 @@ export class ReceiveMessage {
         skipEnd,
         isOwn,
         waitMs,
-        // The other half is for the round that is running then.
+        // Halfway between the end of the wait and the deadline, which leaves time for a running round to finish.
         lateMs: (waitMs + leftMs) / 2,
         clock: this.#context.clock,
         signal,

@@ -12,6 +12,10 @@ import type {
 } from '../../../../store/state/tables/consumers/queue-order.ts';
 import type { WaitingMessages } from '../../../../store/state/tables/consumers/waiting-messages.ts';
 
+/**
+ * Invariant: changes stay in this object and never touch the applied state. After `take`, `mayTake` is false for that
+ * message group.
+ */
 export class RoundOrder {
   readonly #state: Pick<DerivedState, 'nextInOrder'>;
   readonly #topic: string;
@@ -128,7 +132,8 @@ export class RoundOrder {
 
   /** The waiting messages of these message groups after the plans so far. */
   changed(orderKeys: Iterable<number>, nextOffset: QueueOffset): readonly WaitingMessages[] {
-    // If a removal overtakes the command, apply counts again from `firstOffset`. No message that was taken may lie after it.
+    // If messages are removed before the command is applied, apply recounts from `firstOffset`. So `firstOffset` must
+    // lie after every message that was taken.
     return [...orderKeys].map(
       (orderKey) =>
         this.waiting(orderKey) ?? { orderKey, firstOffset: nextOffset, messageCount: 0 },

@@ -15,6 +15,7 @@ interface Lane {
   readonly trials: Trials;
 }
 
+/** Invariant: a client in `#answered` gets no further plan in this round. */
 export class RoundPlanner {
   /** A poll got nothing because of a suspect. */
   isWithholding = false;
@@ -50,7 +51,7 @@ export class RoundPlanner {
         return others;
       }
     }
-    // A plan changes its views, and the client may not get this one.
+    // Plan on copies: planning changes the views, and the client may not be admitted to this trial.
     const trial = this.#hasTrials ? planTrial(this.#views.map(copyOf), options) : null;
     const first = trial?.picks[0]?.again ?? null;
     if (trial !== null && first === null && trial.unread.length > 0) return trial;

@@ -14,6 +14,7 @@ export interface StoppedPoll {
   readonly views: readonly QueueView[];
 }
 
+/** Invariant: `#endAtMs` is set exactly if the last call of `onRound` had a stopped poll. */
 export class StoppedPolls {
   readonly #context: GroupContext;
   readonly #topic: string;

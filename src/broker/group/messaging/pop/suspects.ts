@@ -40,12 +40,15 @@ import type { ExpiredDelivery } from '../dead-letters/dead-letter-mover.ts';
 export interface Redelivery {
   readonly expired: InFlight;
   readonly attempt: number;
-  /** The consumers that have vanished with it in a row, up to `TRIAL_CRASH_COUNT`; 0 if it is no suspect. */
+  /**
+   * Consecutive consumers that vanished while they held the message, capped at `TRIAL_CRASH_COUNT`; 0 if it is no
+   * suspect.
+   */
   readonly crashCount: number;
   readonly doubts: readonly Doubt[];
 }
 
-/** How many suspects a consumer may hold when it gets one, by the crashes of that one. */
+/** Indexed by a suspect's crash count: the most suspects that a consumer may hold when it gets that suspect. */
 const HELD_MAX = [Infinity, Infinity, SUSPECTS.heldAfterTwoMax, SUSPECTS.heldAfterThreeMax];
 const TRIAL_CRASH_COUNT = HELD_MAX.length;
 
@@ -72,6 +75,9 @@ interface Remains {
 
 type PlacedDoubt = Doubt & Pick<InFlight, 'queueOffset'>;
 
+/**
+ * Invariant: all state is bounded and in memory only. A delivery without a record here does not count as held alone.
+ */
 export class Suspects {
   readonly #context: Pick<GroupContext, 'clients' | 'replica' | 'state' | 'time'>;
   /** Deliveries whose client was reported as gone. Another process may use that client id by now. */
@@ -201,12 +207,16 @@ export class Suspects {
     return this.#context.clients.silenceMsOf(clientId) <= nowMs - invisibleUntilMs;
   }
 
-  /** @param count the deliveries that the client has now, counted to two */
+  /**
+   * Whether the delivery is provably the only one that its client has left unfinished.
+   * @param count the client's current deliveries, counted up to two
+   */
   #isOnlyRemainder(delivery: PlacedDoubt, count: () => number): boolean {
     const remains = this.#remainsWith(delivery);
     // An earlier leader may have given the others to another client.
     if (termOf(delivery.deliveryId) !== this.#context.replica.leadership()?.term) return false;
-    // The count lacks what was removed since the client's last contact, which may be what killed it.
+    // The count is complete only if no delivery was removed since the client's last contact. A removed message may be
+    // the one that crashed the client.
     const isWhole = this.#removedAtMs < (remains.heardAtMs ?? 0);
     if (remains.deliveryKey !== null && !remains.isCounted && (!isWhole || count() > 1))
       remains.deliveryKey = null;
@@ -214,7 +224,10 @@ export class Suspects {
     return remains.deliveryKey !== null;
   }
 
-  /** Without this record, the last delivery of a batch to be taken from its client would seem to have been the only one. */
+  /**
+   * Records the delivery as left by its client. Without this record, the last delivery of a batch to be reassigned
+   * would look as if the client had held it alone.
+   */
   #remainsWith(delivery: PlacedDoubt): Remains {
     const [{ clientId }, deliveryKey] = [delivery, deliveryKeyOf(delivery)];
     const heardAtMs = this.#context.clients.heardAtMsOf(clientId);

@@ -21,7 +21,7 @@ export type Admission = 'usual' | 'suspect' | 'nothing';
 interface Hearing {
   readonly lane: string;
   askedAtMs: number;
-  /** From then on the client gets suspects even though it has other work, unless that is fewer than `workCount`. */
+  /** After this time the client gets suspects despite its other work, unless that work has fallen below `workCount`. */
   finishByMs: number;
   /** The deliveries that the client had when `finishByMs` was set; null: not counted yet. */
   workCount: number | null;
@@ -36,6 +36,7 @@ interface Hearing {
   recessUntilMs: number;
 }
 
+/** Invariant: a client has at most one hearing, and so suspects on trial from one lane at a time. */
 export class Trials {
   readonly #context: GroupContext;
   readonly #suspects: Suspects;
@@ -57,7 +58,7 @@ export class Trials {
     const idleMs = nowMs - (known?.askedAtMs ?? Number.NEGATIVE_INFINITY);
     if (isOwn && hasSuspect) known.askedAtMs = nowMs;
     if (this.#isTrying(known, nowMs)) {
-      // The poll of another topic is not woken by the end of the trial.
+      // The end of the trial does not wake a poll of another topic, so reserve time for that poll.
       if (!isOwn) this.beginRecess(clientId);
       return 'nothing';
     }
@@ -99,7 +100,7 @@ export class Trials {
     const hearing = this.#hearings.get(clientId);
     if (hearing === undefined) return;
     const nowMs = this.#context.clock.monotonicMs();
-    // Two topics were planned at the same time.
+    // Two topics were planned concurrently, so the client no longer holds the suspect alone.
     if (this.#isTrying(hearing, nowMs)) this.#suspects.noteAlone(hearing.suspect!.name, false); // it is being tried
     if (suspect === null) {
       if (hearing.isClear) Object.assign(hearing, workFrom(nowMs));
@@ -118,8 +119,8 @@ export class Trials {
   }
 
   /**
-   * A consumer of several broker groups can have a suspect of each. If they all began as soon as it has started, the same
-   * good message would be delivered beside the poison message every time.
+   * Broker groups take turns by wall-clock time slice. Otherwise a restarted consumer would get a suspect from each
+   * broker group at once, and the same good message would arrive beside the poison message every time.
    */
   get isOwnTimeSlice(): boolean {
     const { brokerGroups, groupId, time } = this.#context;
@@ -178,7 +179,7 @@ export class Trials {
   }
 }
 
-/** The part of a hearing whose client may have other work from now on. */
+/** The fields of a hearing to reset when its client may have new work. */
 function workFrom(nowMs: number): Pick<Hearing, 'finishByMs' | 'workCount' | 'work' | 'isClear'> {
   return { finishByMs: nowMs + SUSPECTS.aloneMsMax, workCount: null, work: null, isClear: false };
 }

@@ -22,6 +22,7 @@ export interface Admission {
   readonly again: (sends: readonly PendingSend[]) => Promise<void>;
 }
 
+/** Invariant: a queue or message group has at most one line, whose sends are readmitted in their order of arrival. */
 export class BlockedSends {
   readonly #lines = new InFlightMap<string, Party[]>();
 
@@ -51,7 +52,7 @@ export class BlockedSends {
   #open(key: string | null): Party[] {
     const line: Party[] = [];
     if (key !== null) this.#lines.set(key, line);
-    // The first party is complete when its admission has run.
+    // Deferred, because the running admission may add more sends to the first party.
     queueMicrotask(() => {
       const waited = allEnded(line[0]?.waits ?? []);
       const release = (hasFailed: boolean): void => {

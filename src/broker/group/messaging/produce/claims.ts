@@ -7,6 +7,10 @@ export type Claim = Pick<Attempt, 'idHash' | 'idKey' | 'who' | 'settled'>;
 /** Claims by topic and id, then by sender. */
 type SharedHash = Map<string, Map<string, Claim>>;
 
+/**
+ * Invariant: a claim is stored under the hash of its id from `add` until `release`. Callers check `get` first, so each
+ * id and sender has one claim.
+ */
 export class Claims {
   /** Nearly every hash has one claim, whose id and sender are then never decoded. */
   readonly #byIdHash = new InFlightMap<number, Claim | SharedHash>();

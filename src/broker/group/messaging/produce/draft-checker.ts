@@ -121,7 +121,8 @@ export class DraftChecker {
     number: number,
   ): Timing | null {
     if (drafted === undefined) return null;
-    // When a send crosses into another broker group, its client id may name that and its drafts not (forwarded-sends.ts).
+    // For a send that was forwarded from another broker group, the client id may name that group while the drafts do
+    // not (forwarded-sends.ts).
     const sender = drafted.clientId === undefined ? '' : senderOf(drafted.clientId);
     if (!isBinaryAt(this.#bytes, id.senderFrom, id.senderTo, sender)) return null;
     if (id.special === null) return NOT_HELD;

@@ -59,6 +59,9 @@ function isRecent(atMs: number, nowMs: number, windowMs = DEDUP_WINDOW_MS): bool
   return atMs > 0 && nowMs < atMs + windowMs;
 }
 
+/**
+ * Invariant: `#tails` has the last wait of each queue with waiting sends, and later sends of the queue wait behind it.
+ */
 export class EarlierStores {
   readonly #options: EarlierStoresOptions;
   readonly #unasked = new InFlightMap<string, Question>();

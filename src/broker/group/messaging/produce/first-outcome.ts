@@ -92,7 +92,7 @@ function placesOfId(state: DerivedState, { topic, messageId }: OutgoingMessage) 
   return state.placesOfId(topic, idTermOf(messageId), RECENT_SENDS.sameIdMax);
 }
 
-/** A delivered hold is forgotten at once, and so is a purged one: only the copy in the queue tells them apart. */
+/** A hold leaves no trace once it is delivered or purged. Only a copy in the queue proves delivery. */
 function wasDelivered(held: StoredMessage, queued: readonly StoredMessage[]): boolean {
   return queued.some((copy) => originOf(copy) === originOf(held));
 }
@@ -131,7 +131,8 @@ function holdStands(
     return outcome === OUTCOMES.commit && placesOfId(state, message).some(isCommittedCopy);
   }
   if (holdKind === HOLD_KIND.delivery || isSameRequest) return true;
-  // The local transaction begins after this answer. A check that comes before its end finds nothing, and rolls back.
+  // The producer starts its local transaction after this answer. A check before that ends would roll the message back,
+  // so enough time must remain until the first check.
   const leftMsMin = (message.firstCheckAfterMs ?? transactions.firstCheckMs) / 2;
   return holdKind === HOLD_KIND.transaction && rounds === 0 && dueMs - nowMs >= leftMsMin;
 }

@@ -1,4 +1,7 @@
-/** A message of a send, in the form in which a topic with a period stores it: flagged, and with its key renamed. */
+/**
+ * A message of a send, in the form in which a topic with an idempotency window stores it: flagged, and with its key
+ * property renamed.
+ */
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { type OnceTexts, onceTextsIn } from '../../../../protocol/message/keyed-record.ts';
 import { emptyLayout, messageLayoutAt } from '../../../../protocol/message/message-record.ts';

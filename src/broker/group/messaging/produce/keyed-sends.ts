@@ -1,4 +1,4 @@
-/** The sends of one turn to one topic with a period. Their keys decide what is a repeat. */
+/** The sends of one turn to one topic with an idempotency window. Duplicates are recognised by their once keys. */
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import type { KeyHolder } from '../../../../protocol/requests/once-keys.ts';
 import { onceTimesOf } from '../../../../store/state/features/messages/once-times.ts';
@@ -22,8 +22,12 @@ export interface KeyedSendsOptions
   readonly keys: KeyRegister;
 }
 
+/** Invariant: every key that `take` claims stays claimed until `settle`. */
 export class KeyedSends {
-  /** The period is new, so a retry's first attempt may have been stored without a look-up. Only its id can find that. */
+  /**
+   * The idempotency window was enabled recently, so a retry's first attempt may have been stored without its key. Only
+   * a search by id finds that attempt.
+   */
   readonly needsIds: boolean;
   readonly #options: KeyedSendsOptions;
   readonly #attempts: KeyedAttempts;

@@ -25,7 +25,10 @@ export function chosenTypes(types: readonly number[]): readonly number[] {
   return types.includes(ANY_TYPE) ? [] : [...new Set(types)].sort((a, b) => a - b);
 }
 
-/** Only a leader of 0.6.0 binds classic producers to the types of a topic without this mark. */
+/**
+ * Whether the topic is marked as exempting classic producers from its message types. Only a 0.6.0 leader needs the
+ * mark.
+ */
 export function isClassicExempt(state: DerivedState, topic: string): boolean {
   const key = { topicNumber: state.topicNumber(topic), messageType: CLASSIC_EXEMPTION };
   return state.rows(topicTypes).get(key) !== null;

@@ -49,7 +49,7 @@ export interface SentDrafts {
   readonly isPlain: boolean;
 }
 
-/** One of those drafts. Places are in their view. */
+/** One draft of a send. Positions are byte offsets in the view of `drafts`. */
 export interface Draft {
   readonly drafts: SentDrafts;
   readonly at: number;
@@ -67,9 +67,14 @@ interface Decoded extends SentMessage {
   identity?: MessageIdentity;
 }
 
-/** One message of a send, and its only object. A draft is decoded only if another message may have its id. */
+/**
+ * One message of a send; the only object that is allocated per message. A draft is decoded only if another message may
+ * have its id.
+ *
+ * Invariant: `drafts` or `#sent` is set.
+ */
 export class Attempt {
-  /** null: the message arrived decoded, and has no places. */
+  /** null if the message arrived decoded. The byte positions below are then unused. */
   readonly drafts: SentDrafts | null = null;
   readonly at: number = 0;
   readonly idFrom: number = 0;
@@ -202,7 +207,7 @@ export function runsOf(attempts: readonly Attempt[], state: DerivedState): reado
       drafts?.view ??
       viewOf(draftOf(attempt.message, attempt.sender, liteOrderKeyOf(state, attempt.message)));
     if (run === null || run.view !== view || run.to !== from) {
-      // A message that is written here has its key in the stored form already.
+      // A draft that is encoded here already has its key in the stored form.
       run = { view, from, to: from, count: 0, isKeyed: drafts !== null && attempt.isKeyed };
       runs.push(run);
     }
@@ -237,12 +242,15 @@ export interface PendingSend {
   /** The queue epoch in which earlier owners were asked about this send; null if they were not asked. */
   askedInEpoch: number | null;
   /**
-   * Where new messages belonged when the send first came to be admitted. That holds even if the queue opens here while
-   * the send waits: the sends before it were refused, and it would overtake them.
+   * The redirect that applied when the send was first admitted. It stands even if the queue opens here while the send
+   * waits: earlier sends were redirected, and this one would overtake them.
    */
   elsewhere: BrokerError | null;
   refusal: BrokerError | null;
-  /** The parts of a bundle. If its message is new, `take` follows in the turn in which there are no waits, and may throw BrokerError. */
+  /**
+   * The parts of a bundle. If the bundle is new, `take` is called in the turn in which `waits` returns none. `take` may
+   * throw BrokerError.
+   */
   bundle?: { waits(): readonly Promise<unknown>[]; take(): readonly JoinedJob[] };
 }
 

@@ -9,6 +9,10 @@ import { PhysicalOffset } from '../../../../base/units.ts';
 
 const CAPACITY_FIRST = 2 ** 10;
 
+/**
+ * Invariant: the capacity is a power of two. The ring grows before it wraps, and overwrites places only at
+ * `capacityMax`.
+ */
 export class PlaceIndex {
   readonly #capacityMax: number;
   #mask = CAPACITY_FIRST - 1;

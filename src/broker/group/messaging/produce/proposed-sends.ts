@@ -1,6 +1,6 @@
 /**
- * The new messages that one turn has admitted. It claims them at once, proposes those of one queue together and in their
- * order, and tells each its place.
+ * The new messages that one turn has admitted. Claims them at once, proposes those of one queue together and in order,
+ * and gives each its place.
  */
 import type { Term } from '../../../../base/units.ts';
 import type { HostAddress } from '../../../../protocol/message/host-address.ts';
@@ -49,6 +49,9 @@ interface Party {
   duplicateCount: number;
 }
 
+/**
+ * Invariant: a party keeps its claims until its outcome is known. `propose` settles only after every party has ended.
+ */
 export class ProposedSends {
   readonly #options: ProposedSendsOptions;
   readonly #term: Term;

@@ -48,6 +48,10 @@ export interface RecentSendsOptions {
   readonly transactions: TransactionSettings;
 }
 
+/**
+ * Invariant: the index only suggests candidates. A message counts as a duplicate only after its record was read and
+ * compared.
+ */
 export class RecentSends {
   readonly #options: RecentSendsOptions;
   readonly #replica: Replica;
@@ -97,7 +101,8 @@ export class RecentSends {
     if (loading !== null) return loading;
     const places = this.#placesOf(attempt);
     if (places.every((place) => attempt.compared?.includes(place))) return null;
-    // All are compared again: a hold that was released during the last comparison counts only together with its new copy.
+    // Compare all places again: a hold that was released during the last comparison is valid only together with its
+    // queued copy.
     return this.#compare(attempt, places);
   }
 
@@ -135,7 +140,8 @@ export class RecentSends {
     const { time, transactions } = this.#options;
     const context = { state: this.#replica.state, nowMs: time.nowMs(), transactions };
     const all = firstOutcomesOf(attempt, copies, context);
-    // A message object that two sends have stored is repeated on purpose. The log shows this even after their nodes stop.
+    // If two separate sends have stored this message, the application resends it on purpose. The log shows that even
+    // after the nodes that took the sends have stopped.
     attempt.isRepeat ||= attempt.isClassic && new Set(all.map(sendOf)).size > 1;
     const outcomes = attempt.isRepeat ? all.filter((each) => !isOfOtherSend(each)) : all;
     attempt.first = outcomes.find(({ physicalOffset }) => !taken?.has(physicalOffset)) ?? null;

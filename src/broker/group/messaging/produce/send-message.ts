@@ -72,7 +72,7 @@ interface Rights {
   readonly layout: TopicLayout | null;
   /** Why new messages of the send cannot be stored in this broker group. */
   readonly refusal: BrokerError | null;
-  /** Set if the topic has a period. */
+  /** Set if the topic has an idempotency window. */
   readonly keyed: KeyedSends | null;
 }
 
@@ -114,8 +114,9 @@ export class SendMessage {
   }
 
   /**
-   * Applies the rules of `decide` to a send of one message, and changes nothing. Rates and the lag of standbys only delay a send.
-   * @returns on a topic with a period, a digest of the contents that count
+   * Applies the rules of `decide` to a send of one message, and changes nothing. Rates and the lag of standbys only
+   * delay a send.
+   * @returns on a topic with an idempotency window, a digest of the contents that count
    * @throws BrokerError; with `elsewhere` if another broker group has the topic's keys
    */
   async rehearse(request: Send): Promise<string | undefined> {
@@ -247,7 +248,10 @@ export class SendMessage {
     await allEnded(work);
   }
 
-  /** @returns null if the topic has no period @throws BrokerError if it has one, and its owner must decide */
+  /**
+   * @returns null if the topic has no idempotency window
+   * @throws BrokerError if it has one, and another broker group owns its keys
+   */
   #keyedOf(
     topic: string,
     known: Map<string, KeyedSends | null>,
@@ -263,7 +267,9 @@ export class SendMessage {
     return keyed;
   }
 
-  /** A send whose deadline has passed meanwhile would only be stored beside its retry. */
+  /**
+   * Refuses sends whose deadline has passed during the wait: storing them now would only duplicate the client's retry.
+   */
   async #admitAgain(sends: readonly PendingSend[], call: ServeContext): Promise<void> {
     if (call.remainingMs > 0) return this.#admit(sends, call);
     for (const send of sends) send.refusal = brokerError('groupTimedOut');
@@ -360,7 +366,7 @@ export class SendMessage {
     for (const { isClassic, type } of attempts) if (!isClassic) checkType(config, type);
   }
 
-  /** Without this mark, a node of 0.6.0 takes a classic send in doubt for a retry, and drops it. */
+  /** Without `needsProof`, a 0.6.0 node treats a doubtful classic send as a retry, and drops it. */
   #askForProof({ attempts }: PendingSend): void {
     for (const attempt of attempts) {
       if (attempt.isClassic) attempt.first &&= { ...attempt.first, needsProof: true };

@@ -14,6 +14,7 @@ export type SendRightsOptions = Pick<GroupContext, 'state' | 'fence' | 'brokerGr
   readonly groupId: string;
 };
 
+/** Invariant: `#openQueueIds` belongs to `#layout`, and is cleared when the layout changes. */
 export class SendRights {
   readonly #options: SendRightsOptions;
   readonly #isLeaving: boolean;
@@ -46,7 +47,7 @@ export class SendRights {
       return brokerError('topicBecomingFixed', { topic });
     }
     const closed = layout?.placement.closed ?? [];
-    // A retry that comes after the end of the retirement must go where its first try went.
+    // A retry that arrives after the retirement must hash to the same broker group as its first try.
     const isPassedByHash = closed.includes(groupId) && !isOrderedSend(send);
     if (this.#successor !== '' && !isPassedByHash) return topicClosed(topic, this.#successor);
     const wouldCreate = this.#isLeaving && state.topic(topic) === null;

@@ -1,9 +1,9 @@
 /**
- * Finds the time from which a reader is owed messages, by asking all broker groups. They tell each other in the background
- * (spans/subscription-sync.ts), so a group that was cut off may have too late a time for the reader, or none.
+ * Finds the time from which a reader is owed messages, by asking all broker groups. They exchange these times in the
+ * background (spans/subscription-sync.ts), so a group that was partitioned may have a time that is too late, or none.
  *
- * The others are asked only before a reader starts past messages. While one is silent, the reader is owed all that was
- * stored since they last had told all. If this leader does not know that time, the start is refused.
+ * The others are asked only before a reader would skip messages. While one does not answer, the reader is owed
+ * everything stored since the last complete exchange. If this leader does not know that time, the start is refused.
  */
 
 import { InFlightMap } from '../../../../base/in-flight-map.ts';
@@ -29,8 +29,7 @@ const NEVER_MS = Number.MAX_SAFE_INTEGER;
 
 /**
  * The earliest time from which the reader can be owed messages, whatever other broker groups know.
- * @returns null if that is unknown. A topic that clients have created, or a queue that has moved, may have come here after
- *   the others told of it
+ * @returns null if unknown: an auto-created topic or a moved queue may have arrived here after the last exchange
  */
 export function earliestOwedMs(
   context: GroupContext,
@@ -46,6 +45,7 @@ export function earliestOwedMs(
   return earliestMs < 0 || told.length === 0 ? null : earliestMs;
 }
 
+/** Invariant: at most one query to the other broker groups is in flight per reader. */
 export class ClusterStarts {
   readonly #context: GroupContext;
   /** Keyed by reader, because a reader asks about all its queues at once. */

@@ -35,6 +35,7 @@ export function isConvertingHere(
   return layout?.placement.home === groupId && !isFixed(layout);
 }
 
+/** Invariant: the cache is bounded, and a reader is released only by a complete answer of the other broker groups. */
 export class ConversionGate {
   readonly #context: GroupContext;
   readonly #conversions = new LruCache<string, Conversion>(LIMITS.rememberedMax);

@@ -83,7 +83,10 @@ async function askOther(
   }
 }
 
-/** A full disk refuses here, before any broker group stores the copy. Otherwise each of the client's tries would add one. */
+/**
+ * If the disk is full, this throws before any broker group stores the copy. Otherwise each retry of the client would
+ * add another copy.
+ */
 export async function takesCopy(
   context: GroupContext,
   group: string,
@@ -110,7 +113,7 @@ async function findSource(
   for (const topic of [copy.topic, retryTopicOf(group)]) {
     if (state.topic(topic) === null) continue;
     const places = state.findById(topic, messageIdOf(copy) ?? '', SEND_BACK.sameIdMax);
-    // The source may be beyond the limit.
+    // The search hit its limit and may have missed the source, so assume that it is here.
     if (places.length === SEND_BACK.sameIdMax) return { isSource: true };
     for (const at of places) {
       const other = await readCarriedAt(replica, at);

@@ -12,6 +12,7 @@ import type { QueueOfGroup } from '../../../../store/state/tables/values.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import type { GroupContext } from '../../core/context.ts';
 
+/** Invariant: `#last` is never earlier than the last deletion of a topic. A node without a report counts as behind. */
 export class DeletedTopics {
   readonly #context: GroupContext;
   /** The applied index that each other node has reported while this node led. */

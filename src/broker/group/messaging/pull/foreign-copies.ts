@@ -18,6 +18,10 @@ import { writePosition } from './position-commands.ts';
 import { hasOffset } from './pull-scan.ts';
 import { FOREIGN_COPIES as LIMITS } from './retry-limits.ts';
 
+/**
+ * Invariant: a run in `#runs` contains only copies for other consumer groups. Losing a run only lets a save undo the
+ * move.
+ */
 export class ForeignCopies implements LeaderTask {
   readonly #context: GroupContext;
   readonly #matchers = new Matchers();
@@ -41,7 +45,10 @@ export class ForeignCopies implements LeaderTask {
     this.#checks.stop();
   }
 
-  /** Whether only such copies lie between a member's offset and that of its group, so that its save need not undo the move. */
+  /**
+   * Whether only copies for other groups lie between a member's offset and its group's offset. The member's save then
+   * need not move the group back.
+   */
   arePassedFrom(queue: GroupQueue, at: LocalOffset): boolean {
     const { state } = this.#context;
     const run = this.#runs.get(keyOf(state, queue));

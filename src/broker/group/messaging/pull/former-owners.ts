@@ -44,6 +44,7 @@ interface FormerQueues {
 
 type Question = Omit<FormerQueuesRequest, 'kind' | 'topicId'>;
 
+/** Invariant: at most one `#askAll` query is in flight per consumer group and topic. */
 export class FormerOwners {
   readonly lostStarts: LostStarts;
   readonly #context: GroupContext;
@@ -74,11 +75,12 @@ export class FormerOwners {
   }
 
   /**
-   * Whether a member may have its position from a deleted topic of this name or, if the queue has moved, from a lost part
-   * of another broker group's log. True if one is silent.
+   * Whether a member's position may come from a deleted topic of this name or, if the queue has moved, from a lost part
+   * of another broker group's log. True if a broker group does not answer.
    *
-   * @param position as shown
-   * @param proofs `isNew`: the member has had no position in this broker group. `isReached`: this topic has given it out
+   * @param position a shown offset
+   * @param proofs `isNew`: the member has had no position in this broker group. `isReached`: this topic gave out the
+   * position
    */
   async mayHaveOldPosition(
     queue: GroupQueue,
@@ -171,8 +173,9 @@ export class FormerOwners {
   }
 
   /**
-   * A queue that was not pulled at the deletion is no former queue, but a member may have had a position in it: it had only
-   * asked where to start, or pop consumers had taken over. Its consumer group is owed the whole new topic.
+   * Covers queues that were not pulled when the topic was deleted, and so are not recorded as former queues. A member
+   * may still have a position there: it had only asked where to start, or pop consumers had taken over. Its consumer
+   * group is owed the whole new topic.
    */
   #mayBeFromDeleted(queue: MemberQueue, at: LocalOffset): boolean {
     const { state } = this.#context;
@@ -193,7 +196,10 @@ export class FormerOwners {
     return this.#passesMessages(queue, at, epoch) || this.#isFirstMember(queue);
   }
 
-  /** After it the queue is known, so nobody would ask on behalf of a paused member that has an old offset. */
+  /**
+   * Whether this is the first member in the queue. It triggers the query on behalf of all: once the queue is known, a
+   * paused member with an old offset would not be checked.
+   */
   #isFirstMember(queue: MemberQueue): boolean {
     const { state } = this.#context;
     const { connection, member = connection, queueId, topic } = queue;
@@ -242,7 +248,7 @@ export class FormerOwners {
   }
 }
 
-/** This broker group may not have applied the deletion yet: it then has the topic under another id. */
+/** If this broker group has not applied the deletion yet, it still has the old topic, under another id. */
 export function formerQueuesOf(
   state: DerivedState,
   { group, position, topic, topicId }: FormerQueuesRequest,

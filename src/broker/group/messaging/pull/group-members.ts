@@ -107,8 +107,8 @@ export class GroupMemberTable {
   }
 
   /**
-   * Members subscribe to the retry topic from the start, and tools list groups by it. The missing ones rotate, since
-   * some can never be created.
+   * Creates missing consumer groups and their retry topics: members subscribe to the retry topic from the start, and
+   * tools list groups by it. Rotates through the missing groups, because some can never be created.
    */
   #prepare(groups: readonly GroupMembers[]): void {
     const { metadata, state, uses } = this.#context;

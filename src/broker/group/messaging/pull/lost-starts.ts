@@ -1,7 +1,7 @@
 /**
- * A site failover can lose the start of a consumer group in a queue. Its member pulls on, past messages that it may not have
- * finished, and that pull must not pass for the group's start. A member that really starts has asked for its offset first,
- * or has sought one.
+ * A site failover can lose the start of a consumer group in a queue. Its member pulls on, past messages that it may not
+ * have finished, and that pull must not be taken as the group's start. A member that really starts has asked for its
+ * offset first, or has sought one.
  *
  * Invariant: whatever the leader forgets sends a member back, and lets none skip.
  */
@@ -53,7 +53,8 @@ export class LostStarts {
     if (at === 0 || queue.isSeeking || nameOf(queue) === undefined) return false;
     if (queue.kind === 'offsetPut' && !isFromMember(queue)) return false;
     if (hasOffset(state, queue) || state.pulling.reset(queue) !== null) return false;
-    // An offset from the lost part leads to the first new message, so a member that is past one has its offset from this log.
+    // A lost offset maps to the first message after the failover. A member that is past such a message got its offset
+    // from this log.
     const passed = state.queueUnit(queue.topic, queue.queueId, QueueOffset(at - 1));
     const isOld = passed !== null && log.incarnationAt(passed.physicalOffset) < incarnation;
     return isOld && this.#told.get(keyOf(queue)) !== incarnation;

@@ -134,7 +134,8 @@ export class Newcomers {
     if (state.pulling.reset(request) !== null) return;
     if (mayPlaceItself(state, request))
       await subscribers.noteReader({ group, topic, clientId: '', traits: TRAIT.selfPlaced });
-    // It may have entered under its name, and a program that keeps its own offsets would go back very far.
+    // The member may already have entered the epoch under its name. Resetting it now would send a program that keeps
+    // its own offsets far back.
     else if (
       request.member === undefined &&
       mayPlaceItself(state, { ...request, isResuming: false })

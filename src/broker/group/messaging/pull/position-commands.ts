@@ -76,7 +76,7 @@ export interface Outcome extends Decision {
 type Sources = Pick<GroupContext, 'state' | 'time'>;
 export type Writer = Sources & Pick<GroupContext, 'positions' | 'proposer'>;
 
-/** Stands among the members of a first epoch that was raised only because a broker group was silent. */
+/** A pseudo-member that marks a first epoch which was raised only because a broker group did not answer. */
 export const IN_DOUBT = '(in doubt)';
 
 const NOTHING: Outcome = { commands: [] };
@@ -239,7 +239,8 @@ function leaveOut(
   if (consumerOffset !== from || nextOffset !== from) return NOTHING;
   if (state.pulling.isPulled(queue)) {
     const saving = { kind: 'offsetSave', ...queue, queueOffset: at, atMs: time.nowMs() } as const;
-    // A member restarts at the group's offset, and would be sent back to the reset again and again.
+    // Move the pending reset too. A member restarts at the group's offset, and would otherwise be sent back to the
+    // reset for ever.
     const resets = resetOf(state, queue) === from ? [{ queueId, queueOffset: at }] : [];
     return { commands: [saving, ...pendingReset(queue, resets)] };
   }
@@ -332,7 +333,8 @@ function reset(sources: Sources, { group, topic }: Place, plan: ResetPlan): Outc
       const queue = { group, topic, queueId };
       if (ends.has(queueId))
         return { queueId, queueOffset: keepsLater ? firstLeftFrom(state, queue, to) : to };
-      // A member's next save would end the deliveries that it has passed.
+      // Start at the first unfinished delivery at the latest, because a member's next save would end the deliveries
+      // that it skipped.
       return { queueId, queueOffset: QueueOffset(Math.min(to, firstLeftIn(state, queue))) };
     });
   return { commands: [...saves, ...pendingReset({ group, topic }, queues), ...also] };

@@ -56,6 +56,7 @@ interface Arrival {
   readonly untilMs: number;
 }
 
+/** Invariant: `#waiting` has no empty set or map, and each waiting pull holds one place in `#room`. */
 export class PullMessages {
   readonly #context: GroupContext;
   readonly #ownership: QueueOwnership;
@@ -157,7 +158,7 @@ export class PullMessages {
       if (claim !== undefined) return this.#hold(request, from, untilMs, call);
       const leftMs = untilMs - clock.monotonicMs();
       if (isStopped) {
-        // A pull that could skip nothing of a backlog is repeated at once.
+        // If the pull skipped nothing of a backlog, answer without waiting, so that the client pulls again at once.
         if (from > request.queueOffset || from >= arrivalEnd)
           await this.#awaitMatch({ ...request, queueOffset: from }, matcher, leftMs, call.signal);
         return this.#answer(request, 'passed', from);
@@ -271,7 +272,8 @@ export class PullMessages {
       if (isOfFormerTopic) return this.#answer(request, 'passed', min);
       await subscribers.broadcast(broadcaster, request, from);
     }
-    // The first entry ends the former queue, and other members may return with its offsets after that.
+    // The first member to enter the epoch clears the former queue. Record the deleted topic now, because other members
+    // may return later with its offsets.
     const isFormer = broadcaster === undefined && state.pulling.isFormer(request);
     if (isFormer && !isOlderThanTopic(state, group, topic))
       await subscribers.noteReader({ group, topic, clientId: '', traits: TRAIT.formerTopic });

@@ -109,7 +109,7 @@ export class PullPlaces {
     const { peers } = replica.status();
     const near = this.#membersIn(zone);
     const areCurrent = near.every((nodeId) => {
-      // This node is not among its peers: consumers in its own zone stay.
+      // `peers` omits this node, so consumers in the leader's own zone stay at the leader.
       const peer = peers.find((one) => one.nodeId === nodeId);
       if (peer?.isActive !== true || peer.isDiskStalled || peer.isBuilding) return false;
       const isClose = (peer.lagBytes ?? 0) <= FOLLOWER_READS.zoneLagBytesMax;

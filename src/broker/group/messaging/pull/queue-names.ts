@@ -15,6 +15,7 @@ import type { GroupContext } from '../../core/context.ts';
 
 type Named = PullRequest | OffsetPutRequest | QueueLockRequest;
 
+/** Invariant: `#isHome` is only a cache, with at most one entry per retired broker group. */
 export class QueueNames {
   readonly #context: GroupContext;
   /** For each retired broker group, whether it is the home of a fixed topic. */

@@ -16,6 +16,10 @@ import type { GroupQueue } from '../../core/messages/queues.ts';
 import type { GroupMemberTable } from './group-members.ts';
 import { type Intent, type Outcome, writePosition } from './position-commands.ts';
 
+/**
+ * Invariant: ownership changes only through the log. The times here only decide when to propose a change, and restart
+ * with each leadership.
+ */
 export class QueueOwnership {
   readonly #context: GroupContext;
   readonly #members: GroupMemberTable;
@@ -84,7 +88,7 @@ export class QueueOwnership {
     const isPulled = () => state.pulling.isPulled(queue);
     if (isPulled()) {
       if (intent.kind === 'start') return { commands: [] };
-      // An entry need not wait for the ownership lock, unless the queue is given back first.
+      // Entering the epoch needs no ownership lock while the queue is pulled. If it is given back first, fall through.
       const outcome = await write({ ...intent, isStillWanted: isPulled });
       if (outcome.verdict !== undefined) return outcome;
     }

@@ -100,7 +100,7 @@ export class QueueReader {
     };
   }
 
-  /** A member that is behind the offset of its consumer group passes what the others have finished. */
+  /** Ignores claims before the consumer group's offset, because other members have already finished those messages. */
   #claimOn(queue: GroupQueue, matcher: Matcher, { queueOffset, unit }: FoundUnit): Claim | null {
     const claim = matcher.claimOn?.(unit) ?? null;
     if (claim === null) return null;

@@ -80,7 +80,7 @@ export async function countReset(
 /** The places of the held and queued copies; null for one that is skipped already. It keeps no cursor open. */
 function* pendingCopies(state: DerivedState, group: string): Generator<PhysicalOffset | null> {
   const topic = retryTopicOf(group);
-  // Fixed first, so that a copy that becomes due meanwhile is not counted in the queue too.
+  // Take the queue ranges first, so that a held copy that becomes due meanwhile is not counted twice.
   const queues = Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, queueId) => {
     const { nextOffset } = state.inFlightOf(group, topic, queueId);
     return { queueId, nextOffset, end: state.queueRange(topic, queueId).next };

@@ -65,7 +65,8 @@ export async function resetOffset(
       outcome = recounted(state, planNow(), outcome.counts);
       const { counts, plan } = outcome;
       requireAsPlanned(request, plan.resets, counts);
-      // Saving the offset of a queue that is past the skip would only send its members back to their last save.
+      // Leave out queues that are already past the target. Saving their offset would only send members back to their
+      // last save.
       const isAhead = ({ queueId, to }: QueueReset) =>
         plan.ends.has(queueId) && state.consumerOffset(plan.group, plan.topic, queueId) > to;
       const resets = plan.resets.filter((each) => !isAhead(each));
@@ -130,7 +131,10 @@ export async function applyReset(
   await skipRetries(context, ownership, plan);
 }
 
-/** Below its feature level, a skip takes a consumer group that has passed its offset back. @throws FeatureNotYet */
+/**
+ * Below this feature level, a skip would rewind a consumer group that is already past the target.
+ * @throws FeatureNotYet
+ */
 export function requireKeepsLater({ featureLevel }: DerivedState): void {
   if (featureLevel < LEVEL_OF.plans) throw new FeatureNotYet();
 }

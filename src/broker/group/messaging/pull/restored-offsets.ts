@@ -17,6 +17,7 @@ import { PULL_LIMITS } from '../../../common/limits/pull.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { writePosition } from './position-commands.ts';
 
+/** Invariant: the rewind runs once per term, and again only after a failure. */
 export class RestoredOffsets {
   readonly #context: GroupContext;
   #rewinding: { readonly term: Term; readonly done: Promise<void> } | null = null;

@@ -68,7 +68,7 @@ export function namesOriginal(copy: StoredMessage): boolean {
   return (descentOf(copy)?.original ?? null) !== null;
 }
 
-/** Retention keeps a pull consumer's copy, but not its original. The copy then stands for the message. */
+/** Whether retention has removed the original of a pull consumer's retry copy. The copy then replaces the original. */
 export function hasOutlivedOriginal({ replica: { state } }: Sources, copy: StoredMessage): boolean {
   const { physicalOffset } = descentOf(copy)?.original ?? GONE_ORIGINAL;
   const isBeforeLog =

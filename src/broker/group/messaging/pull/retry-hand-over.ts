@@ -204,7 +204,8 @@ export class RetryHandOver {
     // A conversion waits for these retries, so their originals are in reach until the topic is fixed.
     if (isFixed(state.layout(topic)) && isLeftBehind(this.#context, original)) return false;
     const { physicalOffset, queueId, queueOffset } = original;
-    // The copy merges with an original that counts as unread. Its member would save an offset past that.
+    // The original still counts as unread, so the redelivery merges with it. Rewind any pull member that would save an
+    // offset past it.
     if (queueOffset >= state.inFlightOf(group, topic, queueId).nextOffset)
       await rewindUnseenMembers(this.#context, { group, topic, queueId }, queueOffset);
     const result = await proposer.proposeCommand(term, {

@@ -109,8 +109,8 @@ export async function rewindBeforeAdoption(
 }
 
 /**
- * A restored log may have a topic as a spread one that has since become fixed. A member with an old route has then gone back
- * in the spread queue of this id, but still has its offset in the fixed one.
+ * A restored log may show a topic as spread although it has since become fixed. A member with an old route has then
+ * been rewound in the spread queue with this id, but still has its lost offset in the fixed queue.
  */
 export async function rewindBeforeLostSpan(context: Adopter, topic: string, queueId: number) {
   const { proposer, state } = context;
@@ -153,7 +153,7 @@ async function rewindPulled(
   });
 }
 
-/** False if the broker group is silent. */
+/** Whether the owner is free of lost consumer positions. False if it does not answer. */
 async function isWhole(context: Adopter, owner: string, topic: string): Promise<boolean> {
   if (owner === context.replica.status().groupId) return !mayHaveLostPositions(context);
   const request = { kind: 'formerQueues', group: TOOLS_GROUP, topic, topicId: '' } as const;
@@ -167,7 +167,7 @@ async function isWhole(context: Adopter, owner: string, topic: string): Promise<
   }
 }
 
-/** The local offset from which a number that another broker group remembers may name a lost message; infinite without a restore. */
+/** The first local offset that may have belonged to a lost message; infinite if the log was never restored. */
 export function firstAmbiguous({ replica, state }: GroupContext, queue: GroupQueue): number {
   const isRestored =
     hasSuffix(replica.status().clusterId) || state.rows(restorePoints).get(KEY_OF_LOG) !== null;
@@ -274,14 +274,17 @@ function startOfUnknownGroup(
 }
 
 /**
- * A member may have passed a restored message because it had sent it back, and that copy may be lost. Its start in the
- * queue is lost too, and may have been before its subscription.
+ * Rewinds to the oldest message. A member may have passed a restored message by sending it back, and that retry copy
+ * may be lost. Its start offset is lost too, and may have been before its subscription.
  */
 function rewindTargetOf(state: DerivedState, { queueId, topic }: GroupQueue): LocalOffset {
   return state.queueRange(topic, queueId).min;
 }
 
-/** A queue that is newer than the restore may have had a namesake in the lost part. */
+/**
+ * The first offset that may have been reused. For a queue created after the restore that is any offset, because the
+ * lost part may have had a queue of the same name.
+ */
 function firstReused(state: DerivedState, { queueId, topic }: GroupQueue): LocalOffset {
   const point = state.rows(restorePoints).get(keyOfQueue(state.topicNumber(topic), queueId));
   return QueueOffset(Math.max(point?.offset ?? 0, state.queueRange(topic, queueId).min));

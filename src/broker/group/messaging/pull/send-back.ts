@@ -157,7 +157,10 @@ export class SendBack {
     throw brokerError('noMessageAt', { physicalOffset });
   }
 
-  /** Without an id, a reused offset counts only once members have gone back in its queue, and have yet to finish it. */
+  /**
+   * Whether the offset may now name another message than the client means. Without an id, a reused offset is trusted
+   * only after members were rewound in its queue, and only while the message is unfinished.
+   */
   #mayBeAnother(group: string, message: StoredMessage, messageId: string | undefined): boolean {
     if (messageId !== undefined) return messageId !== messageIdOf(message);
     const context = this.#context;
@@ -170,8 +173,9 @@ export class SendBack {
   }
 
   /**
-   * Clients send their default number of retries if none was configured. That does not override the group's policy,
-   * except for an orderly member, which has made all its attempts, and a retry would come behind later messages.
+   * Clients send their default retry count if the application set none, so the default does not override the group's
+   * policy. The exception is an orderly member: it has already made all its attempts, and a retry would arrive after
+   * later messages.
    */
   #retriesMax({ maxAttempts }: GroupConfig, request: SendBackRequest): number {
     const { retriesMax } = request;

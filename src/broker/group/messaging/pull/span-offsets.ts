@@ -42,7 +42,7 @@ export async function putAtSpans(
   const queueOffset = QueueOffset(Math.min(claimed, next));
   const before = own.findLast(({ first }) => first <= at);
   const isInside = before !== undefined && shown.localIn(before, at) < before.localEnd;
-  // In an empty queue, only the uncapped offset shows that it is from a deleted topic or a lost log.
+  // Check the uncapped offset: in an empty queue, only that shows that it comes from a deleted topic or a lost log.
   await places.formerOwners.check(request, claimed, before?.epoch);
   await places.fence.noteSave(request);
   const verdict = places.fence.judgeSave(request, queueOffset);

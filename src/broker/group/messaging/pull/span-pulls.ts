@@ -106,7 +106,8 @@ function detourOf({ state, awaitsRejoin }: Context, request: PullRequest): Pulle
   }
   // A restored group may treat a span as open although it has ended.
   if (queueOffset > end && awaitsRejoin()) return { ...nothing, detour: 'wait' };
-  // Only a served pull confirms a broadcasting member's offset. Without that, it would be sent back before the gap again.
+  // A broadcasting member's offset is confirmed only by a served pull. If it were redirected here, it would be sent
+  // back before the gap again.
   if (queueOffset >= span.first || request.broadcaster !== undefined) return null;
   // After `moved`, a client would drop the messages of an earlier span that it has pulled and not yet consumed.
   return { ...nothing, outcome: 'passed', nextOffset: min, queueMin: min, queueEnd: end };

@@ -28,6 +28,9 @@ interface Readers {
   readonly pulledTopics: readonly string[];
 }
 
+/**
+ * Invariant: `#watched` has only consumer groups that had a retry backlog when last checked, and is emptied by `stop`.
+ */
 export class UnreadRetries implements LeaderTask {
   readonly #context: GroupContext;
   readonly #ownership: QueueOwnership;
@@ -66,8 +69,8 @@ export class UnreadRetries implements LeaderTask {
   /** Called when the retry topic has a new message, or its offset has moved. */
   onChange(group: string): void {
     this.#watch(group);
-    // A stopped group may have gone back to RocketMQ. The export sends it the copy there, whereas an original that is
-    // due again here would move its offsets back.
+    // During an export, a stopped consumer group may have moved back to RocketMQ. The export sends the copy there;
+    // redelivering the original here would move the group's offsets back.
     if (isExporting(this.#context.state) && !this.readersOf(group).isPolled) return;
     this.#handOver.begin(group);
   }

@@ -197,7 +197,8 @@ function withoutRedirect(error: unknown): never {
 
 function mayBeElsewhere(request: PutBackRequest, isRetry: boolean): boolean {
   if (request.passedBy.length === 0) return isRetry || request.mayBeStored;
-  // The sender looked only before its first try. Since then the queue may have moved away, taken a copy, and come back.
+  // The forwarding broker group checked only before its first try. Since then the queue may have moved away, stored a
+  // copy, and moved back.
   return isRetry && !request.isDryRun;
 }
 

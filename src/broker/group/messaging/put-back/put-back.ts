@@ -45,8 +45,8 @@ export interface OldMessages {
   /** Commands for the same entry, which record that the messages are stored. */
   readonly notes: readonly EncodedRecord[];
   /**
-   * They must keep their order among the messages of other requests. So they are refused if their place is in another
-   * broker group by now. Otherwise this broker group stores them, or passes them on later.
+   * The messages must stay in order with those of other requests, so they are refused if their queue has moved to
+   * another broker group. If false, they are stored here or forwarded later.
    */
   readonly keepsOrder: boolean;
 }
@@ -145,13 +145,14 @@ export class PutBack {
     const { messageGroup, priority = 0, topic } = contents;
     const { closed = [], home = '' } = state.layout(topic)?.placement ?? {};
     if (messageGroup !== undefined) {
-      // As the order home, a closed broker group would get the new ordered messages too.
+      // A closed broker group must not become the order home, or it would get new ordered messages too.
       const isClosed = closed.includes(groupId) && !isFixed(state.layout(topic));
       // Later messages will choose another order home, and could overtake this one.
       if (isClosed && keepsOrder && !hasOrderHere(state, topic))
         throw new BrokerError('busy', 'The topic is changing.');
       if (state.orderedQueueCount(topic) !== null || isClosed) return;
-      // A message that cannot be passed to the order home is stored without that role.
+      // If order is not required and another broker group may be the order home, store the message here without
+      // becoming the home.
       await metadata.beginOrder(topic).catch((error: unknown) => {
         if (keepsOrder || needsOrderHome(state, contents) || !mayHaveOtherOrderHome(error))
           throw error;

@@ -1,4 +1,4 @@
-/** Records in the account that purged messages were put back. */
+/** Records in the account that purged messages were replayed. */
 import { BROKER_GROUP_NAME } from '../../../../base/broker-group-name.ts';
 import {
   ACCOUNT_LIMITS,

@@ -13,6 +13,7 @@ import { hasOrderHere } from '../../core/metadata/order-election.ts';
 import { needsKey } from '../once/old-keys.ts';
 import { fixedQueueOfOld, needsOrderHome, sendingGroupOf, sentContentsOf } from './put-back.ts';
 
+/** Invariant: the order home of a topic is looked up at most once per request. */
 export class StoringGroups {
   readonly #context: GroupContext;
   /** By topic. A failure is kept too, so that a silent broker group costs one timeout. */
@@ -28,7 +29,7 @@ export class StoringGroups {
     return isOrdered ? this.inOrder(message) : this.#reachedBy(message, isHeld);
   }
 
-  /** This broker group, if the message's consumers would find it here. */
+  /** The broker group in which the message's consumers will find it; this one if possible. */
   async #reachedBy(message: StoredMessage, isHeld: boolean): Promise<string> {
     const { groupId, state } = this.#context;
     if (sendingGroupOf(message) !== null) return this.#rowOf(groupId)?.heir || groupId;

@@ -9,7 +9,10 @@ export interface PacedScanOptions<Result> {
   readonly clock: Clock;
   /** The state may change wherever the scan yields. */
   readonly scan: () => Generator<void, Result>;
-  /** A caller waits for even a long scan if the last result has been outdated for longer. Default: no limit. */
+  /**
+   * If the last result has been outdated for longer than this, callers wait for the new scan however long it takes.
+   * Default: no limit.
+   */
   readonly outdatedMsMax?: number;
   /** Steps that a scan takes before its first pause, however slow they are. Default: 0. */
   readonly firstStepCount?: number;
@@ -27,6 +30,7 @@ interface Look<Result> {
   readonly workMs: number;
 }
 
+/** Invariant: at most one scan runs at a time, and concurrent callers share it. */
 export class PacedScan<Result> {
   readonly #options: PacedScanOptions<Result>;
   #poll: Look<Result> | null = null;

@@ -56,6 +56,7 @@ type Poll = ReceiveRequest | PullRequest;
 const NO_METERS: readonly Meter[] = [];
 const SENDING: readonly QuotaMeasure[] = ['send-messages', 'send-bytes'];
 
+/** Invariant: `#pausedCount` is the number of polls that wait for tokens, at most `LEADER_SHARES.polls.userMax`. */
 export class RateLimiter {
   readonly #options: RateLimiterOptions;
   #pausedCount = 0;

@@ -19,6 +19,9 @@ interface Watch {
   readonly last: BroadcastPull;
 }
 
+/**
+ * Invariant: each call of `record` rebuilds `#watches` from the current pulls, so members that have left are dropped.
+ */
 export class BroadcastProgress {
   readonly #context: GroupContext;
   #watches = new Map<string, Watch>();

@@ -82,7 +82,10 @@ export function* scanOutlook(sources: OutlookSources): Generator<void, WholeOutl
   };
 }
 
-/** The size is estimated from the oldest message. */
+/**
+ * Whether a backlog is too large to carry forward and is nearing the age limit. Its size is estimated from its oldest
+ * message.
+ */
 function isLooming({ limits, nowMs }: OutlookSources, oldest: QueueUnit, count: number): boolean {
   const isLarge =
     count > RETENTION.carriedCountMax || count * oldest.sizeBytes > RETENTION.carriedSizeBytesMax;

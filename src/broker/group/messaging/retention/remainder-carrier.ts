@@ -41,7 +41,7 @@ async function copy(
     at += messages.length;
     gate.requireRoomForCopy(sizeBytesOf(messages));
     const read = (await readRecordsUnlessGone(replica, messages)).filter((each) => each !== null);
-    // A purge has taken one, and its copy has left the log.
+    // A purge has removed one of the messages, and its record has left the log.
     if (read.length < messages.length) return false;
     const place = { topic: topic.config.topic, queueId };
     const records = concatBytes(read);

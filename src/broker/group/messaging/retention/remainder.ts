@@ -64,10 +64,11 @@ interface Tally {
   newBytes: number;
 }
 
+/** Invariant: `#starts` ascends and only shrinks, from its end, until the remaining starts fit in the carry budget. */
 class Search {
   readonly #options: SearchOptions;
   readonly #needs: Needs;
-  /** The starts that are still possible, each with what lies between the one before and itself. */
+  /** The candidate log starts. Each tallies the owed messages between the previous candidate and itself. */
   readonly #starts: (Tally & { readonly start: SegmentExtent })[];
   /** How much more may be carried. */
   #countLeft: number;
@@ -135,7 +136,7 @@ class Search {
     return start === undefined ? null : { start, queues: this.#queues };
   }
 
-  /** Gives up the last starts while they leave too much. */
+  /** Tallies an owed message, and drops the last candidates while the budget is exceeded. */
   #count({ physicalOffset, sizeBytes }: QueueUnit, placedAt: PhysicalOffset): void {
     const starts = this.#starts;
     const isAfter = (at: number) => starts[at]!.start.physicalOffset > placedAt; // below the length

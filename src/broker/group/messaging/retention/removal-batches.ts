@@ -4,11 +4,12 @@ import type { Cut } from '../../core/leader/stepwise-removal.ts';
 /** The account visits each consumer group in each queue that loses messages. This many visits cost as much as one queue. */
 const GROUPS_PER_QUEUE_COST = 8;
 
-/** In queues. */
+/** The fixed cost of a topic in a batch, in units of one queue. */
 const TOPIC_COST = 2;
 
 export type { Cut };
 
+/** Invariant: `#queueCount` is the cost of `#cuts`, and is below the maximum between calls. */
 export class RemovalBatches {
   readonly #state: DerivedState;
   readonly #queueCountMax: number;
@@ -39,7 +40,7 @@ export class RemovalBatches {
     let countBefore = this.#queueCount;
     for (let toQueueId = 1; toQueueId <= queueCount; toQueueId++) {
       const { min, next } = state.queueRange(topic, toQueueId - 1);
-      // What the topic keeps is looked up once for each of its commands.
+      // Each command looks up once what its topic keeps, which costs `TOPIC_COST`.
       if (min < next)
         this.#queueCount += weight + (this.#queueCount === countBefore ? TOPIC_COST : 0);
       const isFull = this.#queueCount >= this.#queueCountMax;

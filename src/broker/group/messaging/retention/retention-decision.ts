@@ -211,7 +211,7 @@ function* protectedOffsets(
   const newestMs = state.storeTimeFrom(start.physicalOffset) ?? 0;
   const retentionMsOf = (topic: string | null) => state.topic(topic ?? '')?.minRetentionMs ?? 0;
   for (const topic of topics) {
-    // The record of a once key may be in no queue, so the whole log is kept for the period.
+    // A record with a once key may be in no queue, so the whole log is kept for the idempotency window.
     if (keysKeptMs(state, topic, nowMs) > 0)
       yield state.offsetStoredAfter(nowMs - periodMsOf(state, topic)) ?? Number.POSITIVE_INFINITY;
     // Lite topics follow the settings of their parent topic.

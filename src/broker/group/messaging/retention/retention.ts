@@ -55,6 +55,7 @@ export interface RetentionOptions {
   readonly queuesPerEntryMax: number;
 }
 
+/** Invariant: at most one pass and one expiry run at a time. `#changes` is set exactly while a pass runs. */
 export class Retention implements LeaderTask {
   readonly #context: GroupContext;
   readonly #options: RetentionOptions;
@@ -176,7 +177,10 @@ export class Retention implements LeaderTask {
     if (await isAllowed()) await this.#advance(remover, term, decision, nowMs);
   }
 
-  /** A backlog that is too large stays so for long, and to find that out may take many reads. */
+  /**
+   * Searches rarely after a failure: a backlog that is too large usually stays so, and finding that out may take many
+   * reads.
+   */
   async #findRemainder(starts: readonly SegmentStart[], { step }: Pace) {
     const { clock, replica } = this.#context;
     const beganMs = clock.monotonicMs();
@@ -189,8 +193,9 @@ export class Retention implements LeaderTask {
   }
 
   /**
-   * Queues that lose nothing are included: a replica that has restarted reads their first message here, and not for all at once
-   * when the log start moves. The log start command also replaces the last batch, unless the batch is too large for one entry.
+   * Includes queues that lose nothing, so that a restarted replica loads their first messages batch by batch, and not
+   * all at once when the log start moves. The last batch is left to the log start command, unless it is too large for
+   * one entry.
    */
   async *#cutsBefore(beforeOffset: PhysicalOffset, pace: Pace): AsyncGenerator<readonly Cut[]> {
     const { state } = this.#context;
@@ -223,8 +228,8 @@ export class Retention implements LeaderTask {
 }
 
 /**
- * Ends a removal by size if a replay, a retry or a reset would be applied before it, and the decision has not seen that.
- * The message would count as given back, and be gone. The next pass decides anew.
+ * A proposer that aborts a removal by size if a replay, retry or reset that the decision has not seen would be applied
+ * first. That message would be owed again, but deleted. The next pass makes a new decision.
  */
 class SizeRemover extends Proposer {
   readonly #unseen: ReadonlyMap<string, LateChange>;

@@ -21,6 +21,10 @@ interface Cursors {
   nextRoundAtMs: number;
 }
 
+/**
+ * Invariant: `front` only advances through due transactions, so each is taken as new once. Dropping a cursor only
+ * repeats work.
+ */
 export class CheckOrder {
   readonly #state: { readonly holds: HoldsView };
   readonly #clock: Clock;

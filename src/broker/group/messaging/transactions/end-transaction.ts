@@ -98,7 +98,7 @@ export class EndTransaction {
     if (request.isByOffsetAlone && state.rows(restorePoints).get(KEY_OF_LOG) !== null)
       throw unknown(request);
     return locks.withLock(holdKey(name), async () => {
-      // A repeat of a once key names a message of any age.
+      // A duplicate of a once key can name a message of any age, so load its hold from disk first.
       if (state.topic(topic) !== null && periodMsOf(state, topic) > 0)
         await warmHold(state, topic, name.holdId);
       const config = replica.state.topic(topic);
@@ -201,7 +201,7 @@ export class EndTransaction {
   #endOf(topic: string, holdId: PhysicalOffset, decision: Decision) {
     const knownUntilMs = this.#context.time.nowMs() + HOLDS.outcomeKnownMs;
     const outcome = OUTCOMES[decision];
-    // A commit has the time of its message.
+    // A commit needs no time field, because its message has a store time.
     const when = decision === 'rollback' && { atMs: this.#context.time.nowMs() };
     return { kind: 'holdEnd', topic, holds: [{ holdId }], outcome, knownUntilMs, ...when } as const;
   }

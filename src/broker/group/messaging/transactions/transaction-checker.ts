@@ -36,6 +36,7 @@ export interface TransactionParked {
 /** Delivery fields for a message that goes to its producer, not to a consumer. */
 const NO_DELIVERY = { attempt: 1, handle: '', invisibleMs: 0 };
 
+/** Invariant: at most one scan runs at a time. */
 export class TransactionChecker implements LeaderTask {
   readonly #context: GroupContext;
   readonly #onTransactionParked: (parked: TransactionParked) => void;
@@ -80,7 +81,7 @@ export class TransactionChecker implements LeaderTask {
     });
   }
 
-  /** Takes topics from the end of the list until they make a step. */
+  /** Pops topics from `rest` until they fill one step, and checks their due transactions. */
   async #checkSome(rest: string[]): Promise<void> {
     const { clock, time } = this.#context;
     const batches: { readonly topic: string; readonly holds: readonly Hold[] }[] = [];
