@@ -25,7 +25,8 @@ export async function followElsewhere(
       next = error.elsewhere.brokerGroup;
       if (next !== '' && !asked.includes(next)) continue;
       const isLate = clock.monotonicMs() + pauseMs >= deadlineAtMonotonicMs;
-      // Parts with keys in two broker groups send it in a circle for good. A move does so only for a moment.
+      // Keyed parts with owners in two broker groups redirect the bundle in a circle for ever. During a move that lasts
+      // only a moment.
       if (ofPart !== null && pauseMs === LIMITS.pauseMsMax) throw ofPart;
       if (isLate || !(await pause(clock, pauseMs, signal))) throw error;
       [asked, next, ofPart, pauseMs] = [[], first, null, Math.min(2 * pauseMs, LIMITS.pauseMsMax)];

@@ -76,6 +76,7 @@ export interface ClusterGatewayOptions {
 /** A request with one send. */
 type LoneSend = SendRequest | SendDraftsRequest;
 
+/** Invariant: at most one lookup of unknown issuers is in flight. */
 export class ClusterGateway implements Gateway {
   readonly #options: ClusterGatewayOptions;
   readonly #sends: SendBatcher;
@@ -210,7 +211,10 @@ export class ClusterGateway implements Gateway {
     return this.#router((...asked) => own.call(...asked)).locate(topic, isOrdered, context);
   }
 
-  /** Only the broker group that stored a send recognises its retry, so a stale copy of the state must not redirect one. */
+  /**
+   * Asks the leader whether it has the topic. Only the broker group that stored a send recognises its retry, so a stale
+   * local state must not redirect the send.
+   */
   async #leaderHas(topic: string, context: CallContext): Promise<boolean> {
     const { clock, groupId, own } = this.#options;
     const request = { kind: 'topicDescribe', topic } as const;
@@ -250,8 +254,8 @@ export class ClusterGateway implements Gateway {
     if (namedIssuersOf(request).some((issuer) => !this.#knows(issuer))) await this.#learnIssuer();
     const { clock, groupId, others, own } = this.#options;
     const usual = (each: BrokerRequest) => this.#routeAsDeclared(askOwn, each, context);
-    // This applies to every topic: the acknowledgement may reach a group that did not deliver the message, and has others
-    // at those offsets.
+    // Classic polls are routed for every topic, because their acknowledgement may reach a broker group that did not
+    // deliver the message and has other messages at those offsets.
     const isClassicPoll = request.kind === 'receive' && request.isClassic === true;
     if (!isClassicPoll && !goesByQueue(own, request)) return usual(request);
     const ask: QueueRouterOptions['ask'] = async (brokerGroup, each, call) =>
@@ -282,7 +286,8 @@ export class ClusterGateway implements Gateway {
       this.#isAlone &&
       this.#orderedTopicOf(request) === null &&
       !hasNamedHandle(request) &&
-      // Routes may still list a retired group. It would take a bare handle for its own, and call the message acknowledged.
+      // Routes may still list a retired broker group. It would mistake a bare handle for its own, and report the
+      // message as acknowledged.
       !(request.kind === 'receive' && this.#options.others.hasHadAny) &&
       !goesByQueue(this.#options.own, request)
     );

@@ -20,7 +20,10 @@ import { JOINT_CALLS } from '../common/limits/produce.ts';
 import { clientIdVia, entryMarkOf, SENDER_LENGTH } from '../common/message-identity.ts';
 import { PLAIN_PROPERTIES_SIZE_BYTES_MAX } from '../common/plain-properties.ts';
 
-/** The id always comes before the sender, and a producer's own properties do too. */
+/**
+ * The leading separator is always there: the sender is never the first property, since the id and the producer's
+ * properties precede it.
+ */
 const BEFORE_SENDER = Buffer.from(`\x02${MESSAGE_PROPERTY.sender}\x01`);
 const PROPERTIES_LENGTH_SIZE_BYTES = 2;
 
@@ -58,7 +61,10 @@ export function withStoringGroup<A extends BrokerResponse>(
   return { ...answer, outcomes };
 }
 
-/** The leader copies a plain draft with the sender that it contains. It writes other drafts again if `clientId` names another sender. */
+/**
+ * Adds the entry group to the sender of classic sends. Plain drafts are patched here, because the leader copies them
+ * unchanged. It re-encodes other drafts if `clientId` names another sender.
+ */
 function markedDrafts(
   { drafts, sends }: SendDraftsRequest,
   entryGroup: string,

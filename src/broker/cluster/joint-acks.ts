@@ -40,6 +40,7 @@ export interface JointAcksOptions {
 
 const ACKED = { kind: 'acked', outcomes: ['ok'] } as const;
 
+/** Invariant: an open batch has one consumer group, topic and issuer. `#last` never refers to a batch that was sent. */
 export class JointAcks {
   readonly #options: JointAcksOptions;
   readonly #open = new InFlightMap<string, Batch>();

@@ -11,15 +11,16 @@ import type { BrokerRequest, BrokerResponse, ReceiveRequest } from '../common/br
 import { STOPPED } from '../common/limits/consume.ts';
 import { withNewerEnds } from '../common/log-ends.ts';
 
-/** An empty list arrives as an absent one, which does not ask for the ends. */
+/** A placeholder, because an empty list is decoded as an absent field, which would not ask for the log ends. */
 const NOTHING_KNOWN: readonly LogEnd[] = [{ brokerGroup: '', term: 0, endOffset: 0 }];
 
-/** A poll that does not wait must not end empty for want of a second one. */
+/** A one-shot poll that does not wait gets no log ends: it could end empty, and no second poll would follow. */
 export function needsEnds(request: BrokerRequest): request is ReceiveRequest {
   if (request.kind !== 'receive') return false;
   return isFiltered(request.filter) && (request.autoRenew || request.waitMs > 0);
 }
 
+/** Invariant: a known end is only ever replaced by a newer one. */
 export class KnownEnds {
   readonly #ownEnd: () => LogEnd;
   /** By client, consumer group and topic. */

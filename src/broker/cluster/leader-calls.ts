@@ -102,6 +102,10 @@ const BEFORE_MIGRATION: readonly BrokerRequest['kind'][] = [
   'failOverForce',
 ];
 
+/**
+ * Invariant: at most `waitingCallsMax` calls wait for a leader. Every open scope is in `#scopes`, so that `close` and a
+ * change of leader reach it.
+ */
 export class LeaderCalls {
   readonly #options: LeaderCallsOptions;
   readonly #nodeId: NodeId;
@@ -218,13 +222,16 @@ export class LeaderCalls {
     return this.#forward(attempt, leader, () => replica.leader() === leader);
   }
 
-  /** Requests wait until this node has applied its no-op or the migration, unless that waits for a lost site. */
+  /**
+   * Requests wait until this leader has applied its no-op or the migration. They fail at once if that is blocked by a
+   * lost site.
+   */
   #beforeServing({ retried }: Attempt): TryResult {
     const status = this.#options.replica.status();
     const stall = stallOf(status);
     if (stall !== null)
       throw brokerError(retried ? 'secondSiteLost' : 'secondSiteMissing', { why: stall });
-    // No event tells when the second site is given up on.
+    // No event signals that the second site is given up, so poll.
     const hasRule = status.membership.membership.policy?.commitsInTwo !== undefined;
     return { kind: hasRule ? 'pause' : 'noLeader' };
   }
@@ -249,7 +256,7 @@ export class LeaderCalls {
     const request =
       authorizedUsers === undefined ? asked : this.#versions.admit(asked, authorizedUsers);
     const scope = this.#openScope(attempt, isStillRight);
-    // A send that nobody awaits would only be stored beside its retry. Other writes are worth finishing.
+    // Drop a send whose caller has gone: storing it would only duplicate the retry. Other writes are worth finishing.
     if (asked.kind === 'sendDrafts' && scope.remainingMs === 0) scope.end('timedOut');
     if (asked.kind === 'sendDrafts' && scope.isOver)
       return this.#onScopeEnd(attempt, await scope.ended());
@@ -334,7 +341,7 @@ export class LeaderCalls {
 
   async #untilLeader(attempt: Attempt): Promise<void> {
     const { replica } = this.#options;
-    // A leader that has appeared since the try would cause no further event.
+    // Check again first: a leader that has appeared since the try will cause no further event.
     const isLed =
       replica.leadership() !== null || (replica.leader() ?? this.#nodeId) !== this.#nodeId;
     if (isLed && !replica.awaitsMigration()) return;

@@ -53,6 +53,9 @@ interface KnownRoute {
   closedUntilMs: number;
 }
 
+/**
+ * Invariant: `#seen` only grows, so an outage of a broker group or a name server removes no name. `#routes` is bounded.
+ */
 export class OtherGroups {
   readonly #options: OtherGroupsOptions;
   /** All groups that the name servers have ever listed. */

@@ -15,6 +15,7 @@ export interface PollStart {
   onAnswer(brokerGroup: string, messageCount: number): void;
 }
 
+/** Invariant: the states are a bounded cache. Losing one only changes where a rotation starts. */
 export class PollRotation {
   readonly #groupId: string;
   /** By consumer group and topic. */

@@ -82,7 +82,10 @@ export async function pollHolders(
   }
 }
 
-/** A classic route shows all queues of a fixed topic under one broker name, so its polls cannot stay. */
+/**
+ * Whether the poll asks only this node's broker group. A classic poll of a fixed topic cannot, because its route shows
+ * all queues under one broker name.
+ */
 function isForThisGroup(
   options: PollOptions,
   { autoRenew, isClassic, isForOneGroup, topic }: ReceiveRequest,

@@ -39,7 +39,7 @@ export async function pullFixed(
   const live = queue.spans.filter(({ brokerGroup }) => !isRetired(options, brokerGroup));
   const after = (epoch: number) => live.find((span) => span.epoch > epoch);
   const holder = queue.spans.findLast(({ first }) => first <= request.queueOffset);
-  // A broadcasting member's offset may be from before the restore of an earlier owner, and only that one sends it back.
+  // A broadcasting member's offset may predate the restore of an earlier owner, and only that owner can rewind it.
   const isBroadcaster = request.broadcaster !== undefined;
   const firstEpoch = Math.min(
     holder?.epoch ?? 0,
@@ -121,7 +121,10 @@ async function resetTargetOf(
   return null;
 }
 
-/** Where a reset, a failover or the fence sends the member. The span that was just read does not count: its offset may be unsaved. */
+/**
+ * Where a reset, a failover or the fence sends the member. The span that was just read is ignored, because its offset
+ * may not be saved yet.
+ */
 export function chainStepOf(
   chain: readonly ChainSpan[],
   queueOffset: number,

@@ -133,7 +133,7 @@ async function offsetGet(
   if (request.member !== undefined && queue?.epoch === 0)
     await options.ask(queue.spans[0]?.brokerGroup ?? options.groupId, request, context);
   const chains = await chainsOf(options, layout, { group, queueIds: [queueId] }, context);
-  // Members that have pulled in a span are done with the earlier ones, so those need not answer.
+  // Members that have pulled from a span have finished the earlier spans, so the owners of those need not answer.
   const begun = chains.spans.findLast(hasPulledIn);
   const isPassed = (brokerGroup: string): boolean => {
     const last = layout.queues[queueId]?.spans.findLast((span) => span.brokerGroup === brokerGroup);
@@ -149,8 +149,8 @@ async function offsetGet(
 }
 
 /**
- * The span with the offset goes first: if a reset overrules the offset there, the others must not take it either. The
- * later spans follow in their order, because each may be released on the word of the one before it.
+ * Saves in the span that contains the offset first: if a reset overrules the offset there, the other spans must not
+ * take it either. Later spans follow in order, because each may be released on the report of its predecessor.
  */
 async function offsetPut(
   options: ChainOptions,
@@ -187,7 +187,8 @@ async function offsetPut(
   const all = groupsOfChains(options, [queue]);
   await followChain(options, all, (brokerGroup) => visits.get(brokerGroup) ?? visit(brokerGroup));
   if (stopped.length > 0 && holder !== undefined && first !== null) {
-    // The member's pulls never reach the span that has stopped it. A pending reset makes the next one check the chain.
+    // The member never pulls from the span that fenced it, so leave a pending reset. That makes its next pull check the
+    // chain.
     const { group, queueId, topic } = request;
     const reset = { kind: 'subscribe', group, topics: [topic], resetQueueIds: [queueId] } as const;
     await options.ask(holder, reset, context);

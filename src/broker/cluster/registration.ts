@@ -37,8 +37,8 @@ export const REGISTER_RETRY_DELAY_MS = 1_000;
 export const RECONNECT_DELAY_MS = 100;
 export const REGISTER_TIMEOUT_MS = 1_000;
 /**
- * A registration carries all topics. For each multiple of this count it gets 1 ms more time, and a following change of
- * topics waits 1 ms longer. Without that pause, the cost of creating many topics would be quadratic.
+ * A registration carries all topics. For every this many topics, its timeout grows by 1 ms, and so does the pause
+ * before the next change of topics is registered. Without that pause, creating many topics would take quadratic time.
  */
 export const TOPICS_PER_PAUSE_MS = 50;
 
@@ -187,8 +187,8 @@ function conflictOf(links: readonly Link[]): NameConflict | undefined {
 }
 
 /**
- * Numbers that rise also across restarts of the process, as far as the wall clock allows; where it
- * does not, the name server's answer tells how far to skip.
+ * Numbers that also rise across restarts of the process, as far as the wall clock allows. Where it does not, the name
+ * server's answer tells how far to skip.
  */
 class Sequence {
   #last: number;

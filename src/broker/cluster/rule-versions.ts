@@ -17,6 +17,7 @@ interface History {
   readonly accepted: readonly number[];
 }
 
+/** Invariant: a user has a history only while it exists, and the history ends with the current version of its rules. */
 export class RuleVersions {
   readonly #state: Replica['state'];
   readonly #histories = new Map<string, History>();

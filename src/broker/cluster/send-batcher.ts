@@ -389,13 +389,19 @@ function hasReturned(queued: QueuedSend): boolean {
   return queued.hasReturned;
 }
 
-/** A closed broker group still answers retries, and stores the messages of message groups. */
+/**
+ * Whether the result proves that the queue accepts new messages. Retries and messages with a message group do not: a
+ * closed broker group still serves those.
+ */
 function isStoredInOrder({ send: { drafted } }: QueuedSend, result: SendResult): boolean {
   if (drafted.queueId === undefined || drafted.isOrdered || result instanceof Error) return false;
   return result[0]?.duplicate === false;
 }
 
-/** A send with an unknown outcome is repeated anyway: it was probably stored in its order. */
+/**
+ * Whether a later send of the queue was stored first. A send with an unknown outcome does not count and is retried,
+ * because it was probably stored in order.
+ */
 function isOvertaken({ storedNumber }: Lane, { number, refusal, send }: QueuedSend): boolean {
   if (number > storedNumber || send.drafted.queueId === undefined) return false;
   return refusal === null || refusal.elsewhere !== undefined;

@@ -12,6 +12,7 @@ interface Gathering {
   readonly timer: Timer;
 }
 
+/** Invariant: each open gathering has a timer, so no lane waits for ever. */
 export class SendGathering {
   readonly #clock: Clock;
   readonly #wake: (lane: Lane) => void;

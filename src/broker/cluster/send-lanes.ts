@@ -49,6 +49,7 @@ interface TopicLanes {
 
 const NO_LANES: readonly Lane[] = [];
 
+/** Invariant: there is at most one lane per topic and key, and a topic has an entry only while it has a lane. */
 export class SendLanes {
   readonly #topics = new InFlightMap<string, TopicLanes>();
 

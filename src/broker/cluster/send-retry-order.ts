@@ -14,6 +14,10 @@ export interface SendTicket {
   wake: (() => void) | null;
 }
 
+/**
+ * Invariant: the tickets form a list in order of arrival. A call goes to a term's leader only after its predecessor in
+ * the list has.
+ */
 export class SendRetryOrder {
   #last: SendTicket | null = null;
 

@@ -111,7 +111,10 @@ export function firstUnfinished(
   return chain.find((span) => span[name] < span.end) ?? chain.at(-1);
 }
 
-/** Members that begin in an earlier span get an offset at the first stored message of the later ones, which proves nothing. */
+/**
+ * Whether members have really pulled from the span. An offset at its first message proves nothing: members that begin
+ * in an earlier span get one there.
+ */
 export function hasPulledIn({ consumerOffset, isPulled, min }: ChainSpan): boolean {
   return isPulled && consumerOffset > min;
 }
@@ -122,7 +125,8 @@ export function spansLackingOffset(chain: readonly ChainSpan[]): readonly ChainS
 }
 
 /**
- * The consumer offset; null if the group has yet to start. A span without one is unread, unless members began after it.
+ * The consumer offset of the whole chain; null if the group has not started. A span without an offset counts as unread,
+ * unless members began after it.
  */
 export function consumerOffsetOf(chain: readonly ChainSpan[]): number | null {
   const firstKnownAt = chain.findIndex(({ hasOffset }) => hasOffset);

@@ -20,6 +20,7 @@ export const REGISTRATION_AGE_MS_MAX = REGISTER_INTERVAL_MS + OTHER_GROUPS.pollP
 
 type OwnReplica = Pick<Replica, 'status' | 'onRoleChange'>;
 
+/** Invariant: a master is reported only if it registered after `#leaderlessSinceMs`. */
 export class UnreachedLeader {
   readonly #replica: OwnReplica;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -44,7 +45,7 @@ export class UnreachedLeader {
 
   /** Takes what the name servers list for this node's broker group. */
   take({ master, masterSilentMs, nodes }: KnownGroup, askedAtMs: number): void {
-    // The role of a standby does not change when it loses its leader.
+    // Check here too, because a standby gets no change of role when it loses its leader.
     this.#checkLeader();
     this.#master = null;
     if (master === null || master === this.#replica.status().nodeId) return;

@@ -7,7 +7,7 @@ import { FairCache } from '../../../../base/fair-cache.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import { AUTO_RENEW, CLIENTS_MAX } from '../../../common/limits/consume.ts';
 
-/** The first ones are kept, so later ones cannot displace the real one. */
+/** The earliest users of a client id are kept, so that later ones cannot displace the real one. */
 const USERS_PER_CLIENT_MAX = 4;
 
 interface Sign {
@@ -20,6 +20,7 @@ interface Sign {
   readonly isDisconnected?: true;
 }
 
+/** Invariant: both caches are bounded. `#signs` has only what was observed since the last `reset`. */
 export class ClientTable {
   readonly #clock: Clock;
   readonly #signs = new FairCache<Sign>(CLIENTS_MAX);

@@ -15,7 +15,10 @@ import type { DerivedState, QueueUnit } from '../../../../store/state/derived-st
 import type { Proposer } from '../leader/proposer.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 
-/** After this many counts the last one stands, so that steady rewinds in other topics cannot keep a change from happening. */
+/**
+ * After this many recounts the last count is used. Otherwise constant rewinds in other topics could block a change for
+ * ever.
+ */
 const COUNT_ATTEMPTS_MAX = 3;
 
 interface Source {
@@ -23,7 +26,7 @@ interface Source {
   readonly state: DerivedState;
 }
 
-/** The group's unfinished messages before the offset. Their sum comes from the function that the account uses. */
+/** Counts the consumer group's unfinished messages before the offset, with the same function as the account. */
 export function unfinishedBefore(
   state: DerivedState,
   { group, topic, queueId }: GroupQueue,
@@ -53,8 +56,8 @@ export function discardOf(
 }
 
 /**
- * What a group loses when it leaves a topic. The topic goes on without it, so what is stored after the plan is no reason to
- * refuse, and does not count.
+ * What a consumer group loses when it leaves a topic. Messages stored after the plan do not count: the topic stays in
+ * use, so they are no reason to refuse.
  */
 export function discardOfLeaving(
   source: Source,

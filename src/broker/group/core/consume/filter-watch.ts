@@ -41,10 +41,14 @@ interface Use extends Filter {
   presumedUntilMs: number;
 }
 
+/**
+ * Invariant: `#uses` has at most `filtersMax` filters, least recently used first. A member polls with at most one of
+ * them.
+ */
 export class FilterWatch {
   readonly group: string;
   readonly topic: string;
-  /** By broker group. */
+  /** The filters that other broker groups have reported, by broker group. */
   readonly words = new Map<string, Word>();
   /** Several filters were live when they were last recorded. */
   isShared = false;
@@ -113,7 +117,10 @@ export class FilterWatch {
     return this.#uses.get(name)?.firstAtMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** The member may only have lost its connection. If all had one filter, they may be starting with a new one, and need not wait. */
+  /**
+   * If the group had several filters, keep this one presumed live, because the member may only have lost its
+   * connection. If all members shared one filter, they may be restarting with a new one and need not wait.
+   */
   #drop(use: Use, clientId: string): void {
     use.pollers.delete(clientId);
     const heardAtMs = this.#clients.heardAtMsOf(clientId);
@@ -141,7 +148,10 @@ export class FilterWatch {
     return use;
   }
 
-  /** A member that changes its filter often must not displace the filter of a slow one. */
+  /**
+   * Evicts a filter without pollers if there is one, so that a member that often changes its filter cannot displace
+   * that of a slow member.
+   */
   #forgetOne(): void {
     const unheld = [...this.#uses].slice(0, -1).find(([, { pollers }]) => pollers.size === 0);
     if (unheld !== undefined) this.#uses.delete(unheld[0]);

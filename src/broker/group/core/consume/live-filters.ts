@@ -142,7 +142,7 @@ export class LiveFilters {
     await this.record(told);
   }
 
-  /** A filter has an entry for each sign of it. */
+  /** Has one entry for each source that keeps a filter live, so a filter can appear several times. */
   holdingsOf(subscription: Subscription): readonly Holding[] {
     this.#forgetSilentNodes();
     const [watch, key, nowMs] = [this.watchOf(subscription), keyOf(subscription), this.#nowMs];
@@ -197,7 +197,8 @@ export class LiveFilters {
     const watch = new FilterWatch(group, topic, clients);
     this.#watches.set(key, watch);
     const rows = this.#rowsOf(watch);
-    // Without rows the members take every message, if the group had any under the last leader.
+    // Without rows, presume members that take every message, but only if the group had members under the previous
+    // leader.
     const sinceMs = sinceMsOf(state, { group, topic, clientId: '' }) ?? Number.POSITIVE_INFINITY;
     const hadMembers =
       rows.some(({ condition }) => !condition.takesAll) ||
@@ -230,8 +231,8 @@ export class LiveFilters {
   }
 
   /**
-   * A member that has only lost its connection comes back. That matters if the log has its filter beside another one. If all
-   * members had one filter, they may be starting with a new one, and need not wait.
+   * Keeps the filter of a vanished member presumed live, since it may only have lost its connection. That applies only
+   * if the log has several filters: if all members shared one, they may be restarting with a new one and need not wait.
    */
   #presumeVanished(
     before: Report['holdings'],

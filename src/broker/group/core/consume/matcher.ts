@@ -46,6 +46,8 @@ export interface Matcher extends Condition {
 /**
  * The filters in use, one instance per consumer group and topic. A shared instance would evict the results for one
  * topic while scanning another.
+ *
+ * Invariant: this is a bounded cache; an eviction only costs reads.
  */
 export class Matchers {
   readonly #matchers = new LruCache<string, Matcher>(LIMITS.countMax);
@@ -109,6 +111,10 @@ class SqlCondition implements Condition {
   }
 }
 
+/**
+ * Invariant: each generation of results has at most `foundMax` entries. No result goes stale, because records never
+ * change.
+ */
 class GroupMatcher implements Matcher {
   readonly name: string;
   readonly takesAll: boolean;

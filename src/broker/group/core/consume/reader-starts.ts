@@ -74,7 +74,7 @@ export function owedFromMsIn(
   const key = { group, topic, clientId };
   const hasBegun = ((begunQueueBits(state, groupId, key) >> BigInt(queueId)) & 1n) === 1n;
   if (!hasBegun) return owedFromMs(state, key) ?? time.nowMs() + 1;
-  // Its first message may have been stored in the millisecond in which it began.
+  // Subtract 1 ms, because its first message may have been stored in the millisecond in which the member began.
   return mayBeStale(state, groupId, key, request)
     ? Math.max(0, (owedFromMs(state, key) ?? 0) - 1)
     : null;

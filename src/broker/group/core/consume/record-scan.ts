@@ -13,6 +13,9 @@ export interface UnreadMessage {
   readonly unit: QueueUnit;
 }
 
+/**
+ * Invariant: `#count` and `#sizeBytes` cover the reads since `beginRound`, and `isOver` compares them with the budget.
+ */
 export class RecordScan {
   readonly #source: RecordSource;
   readonly #clock: Clock;

@@ -20,6 +20,7 @@ export interface Rivalry {
   readonly others: readonly Condition[];
 }
 
+/** Invariant: this is a bounded cache; an eviction only costs reads. */
 export class SharingMatchers {
   readonly #matchers = new LruCache<string, Matcher>(LIMITS.countMax);
 
@@ -42,6 +43,7 @@ export class SharingMatchers {
   }
 }
 
+/** Invariant: the filters are fixed at construction, so a cached verdict never goes stale. */
 class SharingMatcher implements Matcher {
   readonly name: string;
   readonly takesAll: boolean;

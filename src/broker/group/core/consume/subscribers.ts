@@ -35,6 +35,10 @@ export interface BroadcastPull extends GroupQueue {
   readonly atMs: number;
 }
 
+/**
+ * Invariant: `#broadcastPulls` is ordered by time and bounded. Subscriptions are in the log; the maps hold only recent
+ * activity.
+ */
 export class Subscribers {
   /** By broker group: the leader's time up to which it has told this one all its subscriptions (spans/subscription-sync.ts). */
   readonly toldUpToMs = new Map<string, number>();
@@ -56,7 +60,10 @@ export class Subscribers {
     this.#onNew = listener;
   }
 
-  /** Has the subscription told to other broker groups. A member's first offset in a queue stands for one. */
+  /**
+   * Triggers the announcement of the subscription to other broker groups. A member's first offset in a queue counts as
+   * a subscription.
+   */
   began({ group, topic }: Omit<GroupQueue, 'queueId'>): void {
     this.#onNew(group, topic);
   }
@@ -98,7 +105,7 @@ export class Subscribers {
     const { group, topic } = queue;
     const { clock, state } = this.#options;
     this.#sharedAtMs.set(`${group} ${topic}`, clock.monotonicMs());
-    // The offset itself says that the group consumes the topic, unless it was dropped for a reset.
+    // A saved offset already shows that the group consumes the topic, unless the save was dropped because of a reset.
     const isDropped = state.pulling.reset(queue) !== null;
     if (isDropped || state.pulling.isBroadcasting(group, topic) === true)
       await this.#put(group, topic, false);

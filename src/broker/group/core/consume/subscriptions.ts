@@ -65,6 +65,7 @@ interface Watch {
   readonly toldAtMs: Record<SubscriptionEvent['kind'], number>;
 }
 
+/** Invariant: at most `watchesMax` watches, all from the current leadership. */
 export class Subscriptions {
   readonly #options: SubscriptionsOptions;
   /** The watches, least recently polled first. */
@@ -151,7 +152,10 @@ export class Subscriptions {
     return watch;
   }
 
-  /** Each of the two members was heard after the other's filter first appeared, so neither is the other before a restart. */
+  /**
+   * Finds two members with different filters. Each must have been heard after the other's filter first appeared;
+   * otherwise they could be one consumer before and after a restart.
+   */
   #mixedIn(watch: FilterWatch): MixedSubscription | null {
     const { clients, filters } = this.#options;
     const members = filters

@@ -47,12 +47,13 @@ interface Notes {
   /** By queue, which may be one of the retry topic. */
   readonly stops: Map<string, Stop>;
   finished: Stop | null;
-  /** The filters that all other broker groups were last told. */
+  /** The filter names that were last sent to all other broker groups. */
   toldNames: string | null;
 }
 
 type Chosen = Takeover & Subscription;
 
+/** Invariant: `#active` and `#activeByGroup` hold the same watches, at most `watchesMax`. */
 export class Takeovers {
   readonly #options: TakeoversOptions;
   readonly #task: PeriodicTask;
@@ -121,7 +122,7 @@ export class Takeovers {
         chosen.filterNames.includes(condition.name) === isWanted ? clientIds : [],
       );
     const taking = new Set(idsOf(true));
-    // A new leader has only presumed that such a member exists.
+    // No such member is known: a new leader has only presumed that one exists.
     if (taking.size === 0 && !chosen.isForPolls) return null;
     return { taking, leaving: new Set(idsOf(false)) };
   }
@@ -201,7 +202,8 @@ export class Takeovers {
 
   #activate(watch: FilterWatch, pauseMs: number): void {
     if (this.#active.size >= SUBSCRIPTIONS.watchesMax) return;
-    // An active subscription is in every round, and a silent broker group must not make each poll start one.
+    // Every round covers the active subscriptions anyway. Waking for each poll would start a round per poll while a
+    // broker group is silent.
     const isNew = !this.#active.has(watch);
     this.#active.add(watch);
     this.#activeByGroup.add(watch.group, watch);

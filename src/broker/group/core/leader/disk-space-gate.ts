@@ -11,6 +11,10 @@ import type { BrokerError, RoomReport } from '../../../common/broker-api.ts';
 /** Space that copies of stored messages may use on a full disk: a share of the reserve, and room for the largest message. */
 const COPIES = { reserveShare: 0.5, sizeBytesMin: 8 * MIB } as const;
 
+/**
+ * Invariant: `#copiedBytes` returns to 0 whenever a check finds room, so each period with a full disk has its own
+ * budget.
+ */
 export class DiskSpaceGate {
   readonly #room: () => RoomReport | null;
   #also = (): void => undefined;

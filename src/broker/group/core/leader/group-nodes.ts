@@ -12,6 +12,7 @@ import type { OtherNodes } from '../../../common/front-requests.ts';
 /** How long another node may take to answer. */
 const NODE_CALL_MS = 1_000;
 
+/** Invariant: `#open` has exactly the calls in progress, so `close` aborts them all. */
 export class GroupNodes implements OtherNodes {
   readonly #replica: Replica;
   readonly #transport: ForwardTransport | null;

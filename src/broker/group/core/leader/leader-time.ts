@@ -11,6 +11,7 @@ import type { Clock } from '../../../../io/clock.ts';
 import { CLOCKS } from '../../../common/limits/cluster.ts';
 import { isNear, type OriginMs, SteadyClock } from './steady-clock.ts';
 
+/** Invariant: `nowMs` never decreases without first calling the `onSetBack` listeners. */
 export class LeaderTime {
   readonly #clock: Clock;
   readonly #steady: SteadyClock;
@@ -75,7 +76,10 @@ export class LeaderTime {
     this.stopWaiting();
   }
 
-  /** Notes the time that a member has mentioned in a call. One that was long on its way only causes a comparison. */
+  /**
+   * Records the time that a member sent with a call. A delayed call looks like a wrong clock, which merely triggers a
+   * comparison.
+   */
   hear(nodeId: NodeId, timeMs: number | undefined): void {
     if (timeMs === undefined || !isNear(timeMs, this.steadyMs())) this.#nearAtMs.delete(nodeId);
     else this.#nearAtMs.set(nodeId, this.#clock.monotonicMs());

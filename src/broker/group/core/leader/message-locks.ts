@@ -41,11 +41,12 @@ function partsOf(key: LockKey): MessageKey {
   return typeof key === 'string' ? { name: key, queueOffset: NO_OFFSET } : key;
 }
 
+/** Invariant: a lock is held exactly if `#held` has an entry for it. No inner map is empty. */
 export class MessageLocks {
   /** The locks that are held, by name and offset. */
   readonly #held = new Map<string, OffsetMap<Waiters>>();
 
-  /** This, `take` and `give` suit many messages at once: a lock then costs no object. */
+  /** `tryTake`, `take` and `give` allocate no object per lock, for callers that lock many messages at once. */
   tryTake(name: string, queueOffset: number): boolean {
     let byOffset = this.#held.get(name);
     if (byOffset === undefined) {

@@ -22,7 +22,7 @@ interface Job extends Records {
   readonly messages: readonly (((place: QueuePlace) => StoredMessage) | Uint8Array)[];
 }
 
-/** The job's own commands stay first. */
+/** In the result, the job's own commands precede the holds. */
 export function outboundJobOf(job: Job, topic: string, to: Addressee, nowMs: number): Records {
   // A record must name a queue that exists.
   const queueId = to.queueId === ANY_QUEUE ? 0 : to.queueId;

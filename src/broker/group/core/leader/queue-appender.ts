@@ -298,7 +298,7 @@ export class QueueAppender {
       if (append.topic !== placed[at - 1]?.append.topic) this.onQueued(append.topic);
   }
 
-  /** It does not wait for room: the job that it joins has. That job's outcome is also its own. */
+  /** A joined job does not wait for room, because the job that it joins already has. It shares that job's outcome. */
   #openJoined({ topic, queueId, job }: JoinedJob): OpenAppend {
     const append = { topic, queueId, job, resolve: () => {}, reject: () => {} };
     const lane = this.#laneOf(append);

@@ -19,6 +19,9 @@ export interface QueueFenceOptions {
 
 type Seal = Pick<QueueSealRequest, 'topic' | 'queues' | 'to'>;
 
+/**
+ * Invariant: a seal is in `#seals` from the moment it is queued until its proposal ends, so no append can follow it.
+ */
 export class QueueFence {
   readonly #options: QueueFenceOptions;
   /** Seals that are proposed and not applied yet, oldest first. */

@@ -41,6 +41,7 @@ export interface EncodedRecord {
   readonly isRewind?: boolean;
 }
 
+/** Invariant: `#messageRecordAt` has the start of each message record, ascending. The bytes are invalid after `end`. */
 export class RecordBatch {
   readonly #messageRecordAt: number[] = [];
   readonly #records: Loan;

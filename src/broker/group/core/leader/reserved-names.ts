@@ -3,6 +3,7 @@ import type { DerivedState } from '../../../../store/state/derived-state.ts';
 import { reservations } from '../../../../store/state/features/placement/reservations.ts';
 import type { Tables } from '../../../../store/state/tables/tables.ts';
 
+/** Invariant: the cache is used only while the tables and the version of the reservations are unchanged. */
 export class ReservedNames {
   readonly #state: DerivedState;
   #known: { tables: Tables; version: number; names: ReadonlySet<string> } | null = null;

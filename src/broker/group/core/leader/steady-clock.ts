@@ -12,6 +12,7 @@ export function isNear(a: OriginMs, b: OriginMs): boolean {
   return Math.abs(a - b) <= CLOCKS.apartMsMax;
 }
 
+/** Invariant: `#originMs` differs from `#wallOriginMs` only while a jump is being bridged. */
 export class SteadyClock {
   /** The wall clock's origin at the last reading. */
   #wallOriginMs: OriginMs;

@@ -133,7 +133,10 @@ function readQueued({ log, state }: RecordSource, place: Place): Promise<Uint8Ar
   );
 }
 
-/** Retention may carry the message during the read. To take it for gone would skip it. */
+/**
+ * Retention may carry the message forward during the read, so read again at its new place. Treating it as gone would
+ * skip it.
+ */
 async function whereverItLies(
   state: RecordSource['state'],
   name: PhysicalOffset,
@@ -189,7 +192,10 @@ export async function readRecordsUnlessGone(
   return Promise.all(units.map((unit, at) => records[at] ?? readQueued(source, unit)));
 }
 
-/** A request that still has a group number was not routed. Here its offset may name a message that was not authorized. */
+/**
+ * A request that still has a broker group's number was not routed. In this log, its offset could name a message that
+ * the caller may not read.
+ */
 export function requireOwnLog({
   groupNumber,
 }: {

@@ -45,7 +45,10 @@ export function polledMessageOf(
     : message;
 }
 
-/** A delivery without a mark gets a number that names none. It expires, and the next one has a mark. */
+/**
+ * A delivery without a mark gets the number 0, which matches no delivery. It then expires, and the redelivery has a
+ * mark.
+ */
 function classicHandleOf(handle: string): string {
   const place = decodeReceiptHandle(handle);
   return place === null ? handle : handleOfAttempt(place, markOf(place.deliveryId) ?? 0);

@@ -41,6 +41,7 @@ interface Tally {
   toldAtMs: number;
 }
 
+/** Invariant: a name counts against its limit from its proposal on, so concurrent creations cannot exceed the limit. */
 export class Capacity {
   readonly #options: CapacityOptions;
   readonly #tallies: Readonly<Record<CapacitySetting, Tally>>;
@@ -74,7 +75,7 @@ export class Capacity {
     const tally = this.#tallies[setting];
     const freeCount = capacities[setting] + reserveCount - tally.count();
     if (tally.proposed.size < freeCount || tally.proposed.has(name)) return;
-    // A name is still listed for a moment after its creation is applied.
+    // A name stays in `proposed` for a moment after its creation is applied. Do not count it twice.
     if ([...tally.proposed].filter((each) => !tally.has(each)).length < freeCount) return;
     const reason = setting === 'topics-max' ? 'tooManyTopics' : 'tooManyGroups';
     const refusal = brokerError(reason, { name, countMax: capacities[setting] });

@@ -65,8 +65,9 @@ export function idsOf({ groupId: brokerGroup, state }: Source, named: Named): re
 }
 
 /**
- * Whether a request with these ids targets the item. Either id suffices: an item gets that of the catalogue only when it
- * enters it, and a broker group that was not asked, or had not copied the item yet, has given no local one.
+ * Whether a request with these ids targets the item. One matching id suffices: an item has a catalogue id only once it
+ * is in the catalogue, and the request has no local id of a broker group that was not asked or had not copied the item
+ * yet.
  */
 function isMeant(now: ItemId, ids: readonly ItemId[]): boolean {
   const given = ids.filter(({ of, name }) => of === now.of && name === now.name);

@@ -56,6 +56,7 @@ export interface MetadataOptions {
   readonly election: OrderElection;
 }
 
+/** Invariant: at most one creation is in flight per kind and name. */
 export class Metadata {
   readonly election: OrderElection;
   readonly #state: DerivedState;

@@ -27,6 +27,7 @@ interface Known {
   readonly ofTopics: ReadonlyMap<number, OwnSettings>;
 }
 
+/** Invariant: `#known` is used only while the tables and the version of the settings table are unchanged. */
 export class Settings {
   readonly own: OwnSettings;
   /** This process founded its broker group, so the group was not upgraded from an earlier version. */

@@ -175,7 +175,7 @@ export class StandbyLag {
     this.#onLook();
   }
 
-  /** Counts change only with messages, so an idle group writes nothing. */
+  /** Records the standbys' counts in the log. They change only with messages, so an idle group writes nothing. */
   async #mark(positions: readonly StandbyPosition[]): Promise<void> {
     const { clock, proposer } = this.#options;
     const isDue = clock.monotonicMs() - this.#markedAtMs >= STANDBYS.markPeriodMs;

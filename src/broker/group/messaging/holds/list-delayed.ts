@@ -75,7 +75,7 @@ async function partOf(
 ): Promise<Answer | null> {
   const passed = { ...request, isPassed: true };
   try {
-    // The caller needs the other half to hear which broker group is silent.
+    // Use half the time, so that the caller is still waiting when it is told which broker group did not answer.
     const timeoutMs = Math.ceil(remainingMs / 2);
     return namedBy(group, await context.brokerGroups().ask(group, passed, timeoutMs, signal));
   } catch (error) {

@@ -37,6 +37,9 @@ import { unconsumedOf } from './lost-account.ts';
 const STANDING = { kind: 'catalogueStanding', withDifferences: false } as const;
 const NEEDED = 'Every remaining broker group must answer';
 
+/**
+ * Invariant: a loss is recorded in the log before it is settled. `#silentAtMs` only spares a repeated request the wait.
+ */
 export class Declarations {
   readonly tasks: readonly LeaderTask[];
   readonly #context: GroupContext;

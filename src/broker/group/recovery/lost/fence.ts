@@ -38,7 +38,7 @@ export async function fence(
   );
   const term = proposer.requireTerm();
   await proposer.propose(term, records);
-  // The second entry changes nothing. It follows every seal and adoption that was decided before the first was applied.
+  // The second proposal is a barrier: it follows every seal and adoption that was decided before the first was applied.
   await proposer.propose(term, records);
   await catalogue.leaveLostHome(home);
   return {

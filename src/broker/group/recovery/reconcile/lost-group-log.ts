@@ -10,7 +10,10 @@ import { BrokerError } from '../../../common/broker-api.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { notLost } from './lost-records.ts';
 
-/** No log has a term this high. The records of what was resent keep the terms of each lost group at a multiple of it. */
+/**
+ * Higher than any real term. The records of resent ranges shift the terms of each lost broker group by a multiple of
+ * this.
+ */
 const TERMS_PER_LOG = firstTermOf(FAIL_OVERS_MAX + 1);
 
 export function historyOfLost(context: GroupContext, brokerGroup: string): TermHistory {

@@ -11,7 +11,10 @@ import { type GroupContext, otherBrokerGroups } from '../../core/context.ts';
 import { periodMsOf } from '../../messaging/once/period.ts';
 import type { LostRecord } from './lost-records.ts';
 
-/** A part travels to the broker group of a spread topic before it is due. */
+/**
+ * Treats a part that was stored before its due time as delayed. Parts travel to the broker group of a spread topic
+ * before they are due.
+ */
 export function withDelayOfPart(lost: LostRecord): LostRecord {
   const { form, message } = lost;
   const dueMs = Number(message.properties.get(MESSAGE_PROPERTY.deliverAtMs));
@@ -43,7 +46,7 @@ export async function isSuperseded(context: GroupContext, part: StoredMessage): 
   );
   const holders = answers.flatMap((answer) => answer.holders);
   if (holders.some((holder) => holder.messageId === messageId)) return false;
-  // After its period, the key may rightly belong to another bundle.
+  // After the idempotency window, the key may rightly belong to another bundle.
   const untilMs = Math.min(part.bornTimestampMs, part.storeTimestampMs) + periodMsOf(state, topic);
   const rival = holders.find(
     ({ storedMs }) => storedMs > part.storeTimestampMs && storedMs < untilMs,

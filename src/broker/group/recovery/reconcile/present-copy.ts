@@ -43,7 +43,10 @@ import { offsetsOfId } from '../../core/messages/same-id.ts';
 import { bundleKeyOf } from './lost-parts.ts';
 import type { LostRecord } from './lost-records.ts';
 
-/** @param forkOffset in the broker group that lost the message, whose lost leader knew the equal messages before that; else 0 */
+/**
+ * @param forkOffset the fork in the broker group that lost the message, whose old leader already knew the equal
+ * messages before it; 0 in other broker groups
+ */
 export async function hasCopy(
   context: GroupContext,
   lost: LostRecord,
@@ -75,7 +78,7 @@ export async function resentCopyOf(
   }
   copies.sort((a, b) => b.physicalOffset - a.physicalOffset);
   if (!hasTwin(lost)) return copies[0];
-  // Some may be copies of its twins. Its own held record is followed by the note that names it.
+  // Some copies may belong to an identical twin. This message's own held record is followed by a note that names it.
   for (const copy of copies.filter(isHeld)) {
     const note = await commandAfter(context, copy);
     if (note?.kind !== 'resendAdvance' || note.lostBy !== passedBy?.[0]) continue;

@@ -58,7 +58,7 @@ const MAY_BE_RECALLED =
 
 interface Lost extends LostRecord {
   readonly contents: OutgoingMessage;
-  /** The record that it is stored. */
+  /** The commands that record that the message was resent. */
   readonly notes: readonly EncodedRecord[];
 }
 
@@ -167,7 +167,10 @@ class Resend {
     this.#watch(at, result.stored);
   }
 
-  /** The producer's own retry may arrive just now. Whichever comes second waits for the other. @returns null if it has */
+  /**
+   * Stores under the claim of the message, because the producer's own retry may arrive at the same time.
+   * @returns null if the retry was stored first
+   */
   async #storeClaimed(lost: Lost): Promise<Storing | Taken | null> {
     const { message } = lost;
     const sender = message.properties.get(MESSAGE_PROPERTY.sender) ?? null;

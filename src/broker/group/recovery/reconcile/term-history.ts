@@ -22,7 +22,11 @@ export async function termRunsOf(sources: Sources): Promise<readonly TermRun[]> 
   return [...recorded.filter(({ term }) => term !== later[0]?.term), ...later];
 }
 
-/** Records the terms up to this incarnation, long before retention can have removed their entries. */
+/**
+ * Records the terms up to this incarnation, long before retention can have removed their entries.
+ *
+ * Invariant: the retry timer is armed only while this incarnation is not recorded, and `stop` cancels it.
+ */
 export class TermRecorder implements LeaderTask {
   readonly #context: GroupContext;
   #timer: Timer | null = null;

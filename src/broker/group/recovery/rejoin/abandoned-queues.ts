@@ -31,11 +31,11 @@ export async function passLeftBehind(
   let count = 0;
   for (const [queueId, { epoch, own, owner, spans }] of layout.queues.entries()) {
     const { min, next } = state.queueRange(topic, queueId);
-    // A log with messages of the fixed queue has also kept all that came before the conversion.
+    // If this log has messages of the fixed queue, it has lost nothing from before the conversion.
     if (min === next || (own[0]?.localFirst ?? next) < next) continue;
     owed ??= await owedGroupsOf(context, topic, others);
     const groups = owed.filter((group) => state.consumerOffset(group, topic, queueId) < next);
-    // An earlier owner passes them on, also back to this broker group.
+    // Address an earlier owner, which forwards the messages, possibly back to this broker group.
     const span = spans.findLast(({ brokerGroup }) => brokerGroup !== groupId);
     const to = { queueId, brokerGroup: span?.brokerGroup ?? owner, epoch: span?.epoch ?? epoch };
     count += await passUnfinished(context, topic, groups, to);

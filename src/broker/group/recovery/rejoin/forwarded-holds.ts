@@ -129,7 +129,8 @@ async function passIfMissing(
     queue?.spans.find((span) => span.epoch === epoch)?.brokerGroup;
   const theirs = receivers.get(brokerGroup ?? '');
   if (brokerGroup === undefined || theirs === undefined) return false;
-  // Each restore begins a stream that reuses hold ids. If the hold names none, it must have been taken in all.
+  // Each restore begins a new stream that reuses hold ids. If the hold names no stream, it counts as received only if
+  // every stream has passed it.
   const taken = (theirs.inbound ?? []).filter((row) => {
     const [from, history] = row.stream.split(' ');
     const isIts = history !== skipped && history === (passerOf(hold) ?? history);
@@ -147,7 +148,7 @@ async function passIfMissing(
   return true;
 }
 
-/** Retention continues in a sender that was not restored. */
+/** Retention may have removed the record, because it keeps running in a sender that was not restored. */
 function unlessGone(error: unknown): null {
   if (!(error instanceof EntriesGone)) throw error;
   return null;

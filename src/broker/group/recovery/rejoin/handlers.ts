@@ -31,8 +31,8 @@ export function rejoinHandlers(
       const command = { kind: 'historyPut', brokerGroup, clusterId } as const;
       const term = proposer.requireTerm();
       await proposer.proposeCommand(term, command);
-      // The second entry changes nothing. It follows every step of a move that was proposed before the first one was
-      // applied (moves/move-log.ts), so the caller finds all of them in the catalogue.
+      // The second proposal is a barrier: it follows every step of a move that was proposed before the first was
+      // applied (moves/move-log.ts), so the caller finds all those steps in the catalogue.
       await proposer.proposeCommand(term, command);
       if (isReplaced(state.tables, brokerGroup, clusterId)) {
         throw new BrokerError('forbidden', `${brokerGroup} of ${clusterId} has been replaced.`);

@@ -55,6 +55,7 @@ interface Queue {
   readonly queueId: number;
 }
 
+/** One run of a rejoin. Invariant: its progress is in the logs; the fields only collect the report. */
 export class Rejoin {
   readonly #context: GroupContext;
   readonly #here: string;
@@ -133,7 +134,7 @@ export class Rejoin {
         `Broker group ${rival} has another history of queue ${queueId} of "${topic}". If that is moving, try again. Otherwise restore a backup from before the last restore in this cluster, or delete the topic.`,
       );
     }
-    // This comes first: once the queue has a span here, a member's save moves its offset past those messages.
+    // Do this first: once the queue has a span here, a member's save would move its offset past those messages.
     const leftCount = await passLeftBehind(
       this.#context,
       topic,

@@ -97,8 +97,10 @@ export class Admissions {
   }
 
   /**
-   * Brings in a topic that a client or a tool has created in some broker groups. It is closed in the others.
-   * @param scoped all keep their settings. The topic stays open in a silent group if clients may have created it there
+   * Adds a topic that a client or a tool has created in some broker groups to the catalogue. It is closed in the
+   * others.
+   * @param scoped every broker group keeps its own settings. The topic stays open in a silent group if clients may have
+   * created it there
    */
   async enterTopic(topic: string, scoped?: CatalogueTakeRequest['scoped']): Promise<void> {
     const { groupId, locks, state } = this.#context;
@@ -178,7 +180,10 @@ export class Admissions {
     await (isDemotion ? keepingSuperUser(this.#context, name, take) : take());
   }
 
-  /** A restored catalogue may take a later placement of the same topic, but never an earlier one or that of another. */
+  /**
+   * A restored catalogue may adopt a later placement of the same topic, but never an earlier one, nor that of another
+   * topic with this name.
+   */
   #checkFixed({ key, topic, placement: theirs }: CatalogueItem): void {
     const { name } = splitKey(key);
     const own = placementOf(this.#context.state.tables, name);

@@ -37,6 +37,10 @@ import { Recovery, type Standings } from './recovery.ts';
 import { Reservations } from './reservations.ts';
 import { TopicShares } from './topic-shares.ts';
 
+/**
+ * Invariant: concurrent callers share the catch-up calls to a broker group. `#lastError` is cleared by the next
+ * successful round.
+ */
 export class Catalogue implements CatalogueAccess, LeaderTask {
   readonly head: Head;
   readonly copy: Copy;
@@ -139,7 +143,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     }
   }
 
-  /** This group keeps its form of the item through the catalogue's next change. */
+  /** Makes this broker group keep its own version of the item when the catalogue next changes it. */
   async detach(key: string): Promise<void> {
     const { metadata, proposer, state } = this.#context;
     const { kind, name } = splitKey(key);
@@ -170,7 +174,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     }
     if (this.home === null && !isElsewhere) return [];
     for (const [name, { brokerGroups: listed, phase }] of standings) {
-      // The catalogue that this log names has been lost since.
+      // The broker group that this log names as the catalogue's home has been lost since.
       const isGone = listed.some(
         ({ brokerGroup, heir }) => brokerGroup === this.home && heir !== '',
       );

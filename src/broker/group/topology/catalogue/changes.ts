@@ -130,11 +130,11 @@ export class Changes {
   ): Promise<BrokerResponse> {
     const { consumersOf, groupId: from, state } = this.#context;
     const { copy } = this.#catalogue;
-    // The catalogue cannot know of these consumers. The handler refuses.
+    // The catalogue cannot know of these consumers, so let the local handler refuse the deletion.
     if (request.kind === 'groupDelete' && consumersOf(request.group).length > 0) {
       return this.#here(request, call);
     }
-    // This group could not follow the change. The handler refuses.
+    // This broker group's feature level is too low for the change, so let the local handler refuse it.
     if (request.kind === 'settingPut' && state.featureLevel < levelOfSetting(request.key))
       return this.#here(request, call);
     if ('holdsOrder' in request && request.holdsOrder && state.featureLevel < LEVEL_OF.letterHolds)
@@ -180,7 +180,7 @@ export class Changes {
     };
   }
 
-  /** A quota or a setting is one value, so the change leaves nothing of this group's own form. */
+  /** A quota or a setting is a single value, so the change replaces this broker group's own version entirely. */
   async #settleValues(keys: readonly string[]): Promise<void> {
     const rows = this.#context.state.rows(catalogueItems);
     const differing = keys.filter((key) => rows.get({ key }) !== null);

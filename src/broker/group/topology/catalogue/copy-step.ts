@@ -82,7 +82,10 @@ export function isTheCatalogues(row: ItemRow | null): boolean {
   return row?.standing === STANDING.same || row?.standing === STANDING.kept;
 }
 
-/** This group's override is part of what it takes. The note of the row says what then differs from the catalogue's group. */
+/**
+ * Applies this broker group's override on top of the item. The row's note then says what differs from the catalogue's
+ * group.
+ */
 export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion): Step {
   const { here, state } = copier;
   const row = state.rows(catalogueItems).get(item);
@@ -117,7 +120,10 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   };
 }
 
-/** The override is the whole consumer group. Without one, this broker group only keeps the row. */
+/**
+ * For a consumer group that exists only as overrides. Without an override of its own, this broker group only keeps the
+ * row.
+ */
 function baselessStep(
   copier: Copier,
   item: CatalogueItem,

@@ -52,6 +52,10 @@ export interface CopyTools {
   readonly deleteTopic: (topic: string) => Promise<unknown>;
 }
 
+/**
+ * Invariant: `copiedAtMs` never decreases, and `hasCaughtUp` is set only after a read has reached the catalogue's
+ * version.
+ */
 export class Copy {
   /** Set while the last answer of the catalogue said that it has another history. */
   refusal: BrokerError | null = null;

@@ -17,10 +17,17 @@ import type { ServeContext } from '../../core/leader/handlers.ts';
 import type { Head, Surroundings } from './head.ts';
 import { activeMembers } from './topic-shares.ts';
 
+/**
+ * Invariant: a deletion leaves `#unconfirmed` only after every member has caught up past it, or when the catalogue is
+ * replaced.
+ */
 export class Deletions {
   readonly #context: Surroundings;
   readonly #head: Head;
-  /** The version of each deletion that a member may lack, by item key. A new leader doubts all in the journal. */
+  /**
+   * The version of each deletion that a member may not have copied, by item key. A new leader starts with all deletions
+   * in the journal.
+   */
   readonly #unconfirmed = new Map<string, number>();
   #read = { catalogueId: '', version: 0 };
 
@@ -38,7 +45,7 @@ export class Deletions {
     const others = activeMembers(this.#context).filter((each) => each !== groupId);
     await mapBounded(others, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
       try {
-        // The caller must still be there to hear which group is missing.
+        // Use half the time, so that the caller is still waiting when it is told which broker group did not answer.
         await brokerGroups().ask(brokerGroup, { kind: 'catalogueCatchUp' }, remainingMs / 2);
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;

@@ -68,7 +68,8 @@ export class Forming {
       if (!(await this.#replace(term, before, promise))) return;
     }
     if (home === groupId) return;
-    // A second entry waits for the topics that were proposed meanwhile. A topic missing from the list would be closed here.
+    // Write the promise again, to wait for topics that were proposed meanwhile. A topic missing from the list would be
+    // closed here.
     if (before.phase === 'none' && this.#head.row.phase === 'promised')
       await this.#replace(term, this.#head.row, this.#promiseTo(home));
     const promised = this.#head.row;

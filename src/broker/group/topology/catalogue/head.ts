@@ -24,6 +24,7 @@ const NO_HEAD: CatalogueHead = {
   next: '',
 };
 
+/** Invariant: `#known` is used only while the tables and the version of the row's table are unchanged. */
 export class Head {
   readonly #context: Pick<Surroundings, 'state' | 'clock'>;
   readonly #waiters = new Set<() => void>();

@@ -65,7 +65,10 @@ export class OverrideWriter {
     return this.exclusively(key, () => locks.withLocks(topics, put));
   }
 
-  /** A change of the named settings for all broker groups ends their overrides, and gives the item to those that lack it. */
+  /**
+   * Changes the named settings for all broker groups. That removes their overrides, and restores the item in groups
+   * that had deleted it.
+   */
   everywhere<T>(key: string, named: Override, change: () => Promise<T>): Promise<T> {
     return this.exclusively(key, async () => {
       const answer = await change();
@@ -74,7 +77,10 @@ export class OverrideWriter {
     });
   }
 
-  /** The catalogue's settings are those of its own group. So the others first get the present values as overrides. */
+  /**
+   * Changes the settings in the catalogue's own broker group only. Its values are the base for all, so the others first
+   * get the current values as overrides.
+   */
   onlyHere<T>(key: string, named: Override, change: () => Promise<T>): Promise<T> {
     return this.exclusively(key, async () => {
       const item = itemOf(this.#context.state, key);
@@ -119,7 +125,7 @@ export class OverrideWriter {
     });
   }
 
-  /** Drops what equals the catalogue's value. @param pinned kept all the same */
+  /** Drops overrides that equal the catalogue's value. @param pinned settings that are kept even if they are equal */
   async #write(key: string, edit: Edit, pinned: Override = {}): Promise<void> {
     const { state } = this.#context;
     const item = itemOf(state, key);
@@ -163,7 +169,10 @@ function without(override: Override, names: readonly string[]): Override {
   return Object.fromEntries(Object.entries(override).filter(([name]) => !names.includes(name)));
 }
 
-/** The broker group has made the checks of the change. These keep another caller from breaking its copy. */
+/**
+ * The broker group has already validated the change. This only keeps another caller from storing an override that would
+ * break the group's copy.
+ */
 function checkOverride({ deadLetterTopic = '', queueCount: count = 1 }: Override): void {
   const countMax = METADATA_LIMITS.queueCountMax;
   if (count < 1 || count > countMax) throw brokerError('queueCount', { count, countMax });

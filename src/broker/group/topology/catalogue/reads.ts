@@ -99,6 +99,7 @@ export function readCopy(
   return { ...found, next: '' };
 }
 
+/** Invariant: a page has each key at most once. */
 class Page {
   readonly items: CatalogueItem[] = [];
   readonly #state: DerivedState;

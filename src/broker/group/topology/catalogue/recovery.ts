@@ -70,7 +70,7 @@ export class Recovery {
     const source = ahead.find(({ phase }) => phase === 'following');
     if (source !== undefined) await this.#take(source);
     const head = this.#head.row;
-    // A copy reads items as they are now, which is at most one journal later than its position.
+    // A copy reads items in their current form, which can be up to one journal length ahead of its position.
     const version = Math.max(head.version, newest.version) + CATALOGUE_JOURNAL_MAX;
     await this.#write([{ kind: 'catalogueAdvance', ...head, version, joining: '', rows: [] }]);
     return this.#notes;

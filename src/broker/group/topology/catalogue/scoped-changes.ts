@@ -63,7 +63,7 @@ export class ScopedChanges {
     await (catalogue.isHere ? catalogue.requireHere() : catalogue.copy.catchUp());
     requireCaller(call.signal);
     if (this.#others().length === 0) return null;
-    // The handler refuses.
+    // The name now belongs to a later item, so let the local handler refuse.
     if (successorOf(this.#context, request) !== null) return this.#here(request, call);
     if (request.kind === 'settingPut') return this.#confirmSetting(request, call);
     if (catalogue.isHere) await catalogue.requireSole();
@@ -92,7 +92,7 @@ export class ScopedChanges {
     return answer;
   }
 
-  /** @returns null unless the catalogue's group gives the item its base */
+  /** @returns null unless this request creates the consumer group in the catalogue's own broker group */
   async #createHere(key: string, request: OfKind<'groupChange'>, call: ServeContext) {
     const { admissions, isHere, overrides } = this.#catalogue;
     if (!isHere || hasBase(itemOf(this.#context.state, key))) return null;

@@ -94,7 +94,7 @@ export function askOthers<R extends BrokerRequest>(
 ): Promise<readonly AnswerTo<R>[]> {
   return mapBounded(otherBrokerGroups(context), GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
     try {
-      // The caller must still be there to hear which group is missing.
+      // Use half the time, so that the caller is still waiting when it is told which broker group did not answer.
       return await context.brokerGroups().ask(brokerGroup, request, remainingMs / 2, signal);
     } catch (why) {
       if (!(why instanceof BrokerError)) throw why;

@@ -59,7 +59,8 @@ export function metadataHandlers(
         const { actor, confirmed, topic } = request;
         const remove = async () => {
           const own = fenced(context, request);
-          // A repeat must not be refused for what the other broker groups have yet to delete.
+          // If the topic is already gone here, a repeated request must not be refused for what other broker groups
+          // still have to delete.
           const subject = context.state.topic(topic) && { topic };
           const recheck = await requirePlanned(context, subject, confirmed, call);
           // A deletion that is plainly refused must not hold up sends.

@@ -1,4 +1,7 @@
-/** What a change of the period needs besides the setting: one owner for the topic, and the time from which keys are remembered. */
+/**
+ * What a change of the idempotency window needs besides the setting: a single owner for the topic, and the time from
+ * which keys are remembered.
+ */
 import { brokerError } from '../../../../protocol/failures/errors.ts';
 import { isFixed } from '../../../../protocol/topic-layout.ts';
 import { ONCE_SINCE_SETTING } from '../../../../protocol/topic-settings.ts';
@@ -50,7 +53,10 @@ function ownerCommands(
   return [{ ...fixed, orderedCount: state.orderedQueueCount(topic) ?? 0 }];
 }
 
-/** A send that follows the command must find the period at the topic's owner. @throws BrokerError */
+/**
+ * Waits until the topic's owner has the new idempotency window, so that it applies to every later send.
+ * @throws BrokerError
+ */
 export async function untilOwnerKnows(
   { catalogue, state }: GroupContext,
   topic: string,

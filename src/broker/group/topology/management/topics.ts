@@ -154,7 +154,7 @@ export class Topics {
   /** Each command changes one setting, so that concurrent changes do not overwrite each other. */
   #commandsFor(change: TopicChangeRequest, before: TopicConfig | null): readonly Command[] {
     const { topic, messageTypes } = change;
-    // A period makes an existing topic fixed, and has its own checks.
+    // An idempotency window makes an existing topic fixed, and has its own checks.
     if (change.isFixed === true && !change.onceMs) checkFixedCreation(this.#context, topic);
     if (change.queueCount !== undefined) this.#checkQueueCount(topic, change.queueCount);
     const queueCount =

@@ -23,7 +23,10 @@ export function topicsOf({ state }: GroupContext, { action, topic }: Wish): read
   return moving.filter((each) => plannedMoveOf(state.tables, each)?.actor === '');
 }
 
-/** Once a broker group is closed, a key continues in the home, and only the conversion keeps its readers in order. */
+/**
+ * A conversion cannot be cancelled once a broker group is closed: its keys continue in the home, and only the
+ * conversion keeps their readers in order.
+ */
 export function isConverting({ state }: GroupContext, topic: string): boolean {
   const placement = state.layout(topic)?.placement;
   if (placement === undefined || placement.fixedCount > 0) return false;

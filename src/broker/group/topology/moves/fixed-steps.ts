@@ -94,7 +94,7 @@ function waitsBeforeSeal(
   }
   const behind = needed.filter((group) => held.get(group)?.topicId !== placement.topicId);
   if (behind.length > 0) return behind.map((group) => placementWait(topic, group));
-  // An owner that lacks the period would store a key again.
+  // An owner that does not know the idempotency window would store a duplicate key.
   return [from, to]
     .filter((group) => (held.get(group)?.onceMs ?? 0) !== onceMs)
     .map((group) => ({
@@ -152,7 +152,8 @@ async function handOver(
     const what = `queues of ${facts.topic} to go from ${from} to ${to} (${error.message})`;
     return [{ what, remedy: 'mq-raft check' }];
   }
-  // This wait makes views show the move once it is reported. A group that misses it copies the placement later.
+  // Wait, so that views show the move as soon as it is reported. A broker group that misses this copies the placement
+  // later.
   await askEach([from, to], (group) => catalogue.reached(group));
   return 'advanced';
 }
@@ -166,7 +167,7 @@ export async function dropExpired(
   const { groupId: here, state } = context;
   const { topic, placement, held, survey } = facts;
   if (survey.silences.length > 0 || [...held.values()].some(({ hasNewSpan }) => hasNewSpan)) return;
-  // A broker group that knows a shorter period would give its keys up too early.
+  // A broker group that knows a shorter idempotency window would drop its keys too early.
   if ([...held.values()].some(({ onceMs = 0 }) => onceMs < (facts.onceMs ?? 0))) return;
   const hasExpired = ({ queueId, epoch, brokerGroup }: Span): boolean => {
     if (state.rows(brokerGroups).get({ brokerGroup })?.heir) return true;

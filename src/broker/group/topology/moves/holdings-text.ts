@@ -59,7 +59,8 @@ function backlogIn(
   pulled: readonly Holding[],
 ): readonly Wait[] {
   const lags = new Map<string, number>();
-  // Without a span of a fixed topic, it has only what a conversion has left behind, which no poll reaches.
+  // A broker group without a span of a fixed topic has only messages that a conversion left behind, which no poll
+  // reaches.
   const reachableCount = here.topicId !== '' && here.spans.length === 0 ? 0 : here.storedCount;
   for (const { consumers } of held.values()) {
     for (const { group } of consumers) lags.set(group, reachableCount);

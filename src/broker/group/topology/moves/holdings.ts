@@ -131,7 +131,8 @@ function heldCountOf(state: DerivedState, topic: string, ...kinds: readonly Hold
 function isInUse({ groupId, state }: GroupContext, config: TopicConfig): boolean {
   const { topic } = config;
   if (state.topic(topic) === null) return false;
-  // A spread topic stands for its lite home, because it cannot move. A fixed one can, and may have been resent lite messages.
+  // The lite home of a spread topic is covered by its parent, which cannot move. A fixed parent can move, and lite
+  // messages may have been resent here.
   const parent = topicOfLiteHome(topic);
   if (parent !== null && !isFixed(state.layout(parent))) return false;
   const layout = state.layout(topic);
@@ -177,7 +178,8 @@ function holdingOf(context: GroupContext, config: TopicConfig, withBacklog: bool
     hasPriorities: config.priorityQueues.length > 0,
     isUsed: ranges.some(({ next }) => next > 0),
     spans: own?.spans ?? [],
-    // The next owner finds the earlier ones, and so their keys, by their spans.
+    // Keep all spans while keys are remembered: the next owner finds the earlier owners, and so their keys, by their
+    // spans.
     keptEpochs:
       hasHolds || once.keysKeptMs > 0
         ? []
@@ -239,7 +241,10 @@ async function withGroups(
   );
 }
 
-/** A conversion leaves the messages of a closed group behind, and pop consumers need the original of a retry. */
+/**
+ * Counts retries too in a closed broker group: a conversion leaves its messages behind, and pop consumers need the
+ * original of a retry.
+ */
 async function consumerOf(
   context: GroupContext,
   { topic, isClosed }: Holding,
@@ -268,9 +273,9 @@ function keptEpochOf({ own }: QueueLayout, min: number): number {
   return own.find(({ localEnd }) => localEnd > min)?.epoch ?? NO_EPOCH;
 }
 
-/** Dead letters are in the first queue of their topic. */
+/** The stored messages minus the replayed dead letters, which are in the first queue of their topic. */
 function unclaimedCountOf(state: DerivedState, topic: string, storedCount: number): number {
-  // Its records only stand for parts in other topics.
+  // The records of a bundle topic only stand for parts in other topics.
   if (isBundleTopic(topic)) return 0;
   if (groupsReading(state, topic).length > groupsConsuming(state, topic).length) return 0;
   const queue = { topicNumber: state.topicNumber(topic), queueId: 0 };

@@ -118,7 +118,7 @@ export function otherMove(topic: string): BrokerError {
   );
 }
 
-/** Takes the place of a cancelled move, until every queue that it has sealed is adopted. */
+/** A move without a target. It replaces a cancelled move until every queue that was sealed is adopted. */
 export function settling(topic: string): Command {
   return {
     kind: 'topicMovePut',

@@ -14,6 +14,7 @@ import { Rounds } from './rounds.ts';
 import { SpreadSteps } from './spread-steps.ts';
 import { factsOf, pagesOf, type TopicFacts } from './survey.ts';
 
+/** Invariant: the progress of a move is in the logs. `#waits` and `#sweep` serve only reports and pacing. */
 export class Mover {
   readonly rounds: Rounds;
   readonly #context: GroupContext;

@@ -39,7 +39,7 @@ export async function planRebalance(
     // A queue's load counts for its owner, wherever it was stored. So a move shows in the next plan at once.
     for (const { queueId, brokerGroup: owner } of placement ? lastSpansOf(placement) : []) {
       const count = sum(loads.map(({ counts }) => counts[queueId] ?? 0));
-      // A topic with a period stays, because each of its sends would load the earlier owner too.
+      // A topic with an idempotency window is not moved, because each send would then also query the earlier owner.
       if (periodMsOf(state, topic) === 0) units.push({ topic, queueId, owner, count });
       else if (base.has(owner)) base.set(owner, (base.get(owner) ?? 0) + count);
     }

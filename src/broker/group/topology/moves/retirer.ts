@@ -76,7 +76,10 @@ interface LookOptions {
 
 export class Retirer {
   readonly rounds: Rounds;
-  /** A look is void if a retirement was cancelled meanwhile: the group may have taken a queue before it began to leave again. */
+  /**
+   * Invalidates a check during which a retirement was cancelled: the group may have taken a queue before it began to
+   * leave again.
+   */
   cancelCount = 0;
   readonly #context: GroupContext;
   readonly #mover: Mover;

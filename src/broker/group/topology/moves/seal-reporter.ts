@@ -10,6 +10,7 @@ import { MOVES } from './limits.ts';
 import { Rounds } from './rounds.ts';
 import { pagesOf } from './survey.ts';
 
+/** Invariant: every topic with a seal that the placement lacks is in `#topics`, unless that is null. */
 export class SealReporter implements LeaderTask {
   readonly #context: GroupContext;
   readonly #rounds: Rounds;

@@ -134,7 +134,8 @@ export class SpreadSteps {
     const closing = await this.#openOnly(before, [home], home);
     if (closing === 'advanced') return closing;
     if (closing.length > 0) {
-      // The home's consumers wait for the others to close, and may be what a full disk needs.
+      // Withdraw the announcement: it blocks the home's consumers until the others close, and a full disk may need
+      // those consumers to free space.
       const isHeldUp = before.placement.home !== '' && before.open.length > 1;
       return isHeldUp ? this.#announce(before, '') : closing;
     }
@@ -166,7 +167,10 @@ export class SpreadSteps {
     return this.#write(before, fixed, () => isCountKnown() && this.#obstacles(facts).length === 0);
   }
 
-  /** A first priority or lite topic after the last look would end up in a fixed topic. */
+  /**
+   * Records the home of the conversion. Otherwise a first priority or lite topic after the last check would end up in a
+   * fixed topic.
+   */
   #announce(facts: TopicFacts, home: string): Promise<Outcome> {
     const here = this.#context.groupId;
     return this.#write(facts, { kind: 'placementPut', ...facts.placement, home, here });

@@ -26,7 +26,7 @@ export interface TopicFacts {
   /** false if a client created the topic, and the catalogue has not listed it yet. */
   readonly isListed: boolean;
   readonly placement: TopicPlacement;
-  /** The period in the catalogue, if the topic has one. Its queues then have one owner. */
+  /** The idempotency window in the catalogue, if the topic has one. Its queues then have one owner. */
   readonly onceMs?: number;
   /** The holding of each broker group that has the topic. */
   readonly held: ReadonlyMap<string, Holding>;

@@ -89,7 +89,8 @@ export async function resetFixed(
     const askSpans = (asked: readonly QueuePlan[], waves: readonly (0 | 1)[], dryRun?: true) => {
       const groupsOf = (plan: QueuePlan) => waves.flatMap((wave) => plan.waves[wave]);
       const calls = [...new Set(asked.flatMap(groupsOf))].map(async (brokerGroup) => {
-        // Among several broker groups none may refuse: the others would pass the reset on to it.
+        // Pass the limit only to a sole broker group. If one of several refused, the others would send it the reset
+        // anyway.
         const skippedCountMax =
           skippedCounts.size === 1 ? skippedCounts.get(brokerGroup) : undefined;
         const answer = await ask(context, brokerGroup, {
@@ -116,7 +117,7 @@ export async function resetFixed(
     if (request.confirmed && parts.some((part) => part.isSkipping))
       requireKeepsLater(context.state);
     requireCaller(signal);
-    // A queue that has finished all before a confirmed skip is left alone.
+    // Leave a queue alone if it has already finished everything before the target of a skip.
     const due = plans.filter(
       ({ from, part }) =>
         !part.isSkipping || from <= part.resetTo || discardedCount(countsOf(part)) > 0,
@@ -203,8 +204,8 @@ function planOf(move: ReturnType<typeof moveOf>, toEnd: boolean, nowMs: number):
   const isSkipping = skips(aim, move, toEnd);
   const resetId = Math.max(Math.floor(nowMs), ...chain.map((span) => span.resetId + 1));
   const isPulled = chain.some(({ pulling }) => pulling?.isPulled === true);
-  // Only this group delivers now. It must stop before an earlier span starts again, and must hold the later spans back
-  // until they have skipped.
+  // `current` is the only broker group that delivers now. In a rewind it must stop before an earlier span restarts. In
+  // a skip it must hold the later spans back until they have skipped.
   const current = (chain.find(({ isFinished }) => !isFinished) ?? last).brokerGroup;
   const others = chain.map(({ brokerGroup }) => brokerGroup).filter((each) => each !== current);
   return {
@@ -302,7 +303,8 @@ function localPlan(
     const { min, next } = state.queueRange(topic, queueId);
     const local = state.shownQueue(topic, queueId).local(resetTo);
     const from = state.inFlightOf(group, topic, queueId).nextOffset;
-    // Only a repeated reset goes forward without saying so. It may be older than a restore, and than the messages here.
+    // Only a repeated reset moves forward without `isSkipping`. It may predate a restore, so it must not pass messages
+    // at reused offsets.
     const toMax = isSkipping
       ? next
       : Math.max(from, firstAmbiguous(context, { group, topic, queueId }));

@@ -53,6 +53,9 @@ interface Run {
   newsAtMs: number;
 }
 
+/**
+ * Invariant: `#run` is set exactly while this node leads. A round sends no further page once its run has been replaced.
+ */
 export class SubscriptionSync implements LeaderTask {
   readonly #context: GroupContext;
   readonly #rounds: PeriodicTask;
@@ -108,7 +111,7 @@ export class SubscriptionSync implements LeaderTask {
     const isSettled = ({ debts, topics }: Pick<Run, 'topics' | 'debts'>) =>
       topics?.size === 0 && [...debts.values()].every(({ to }) => to?.has(brokerGroup) === false);
     if (!isSettled(run) || !isSettled(run.taken ?? run)) return false;
-    // A consumer group that has read a deleted topic is owed the next one, which nobody is told.
+    // A consumer group that has read a deleted topic is owed its successor too, and that is never announced.
     let count = 0;
     for (const { topic } of state.rows(formerQueues).rows())
       if (++count > LIMITS.formerQueuesMax || state.topic(topic) !== null) return false;
@@ -119,7 +122,7 @@ export class SubscriptionSync implements LeaderTask {
     const { groupId: askedBy, state, subscribers, time } = this.#context;
     if (state.admin.featureLevel < LEVEL_OF.allTold) return LIMITS.checkPeriodMs;
     await mapBounded(otherBrokerGroups(this.#context), GROUPS_AT_ONCE_MAX, async (other) => {
-      // A subscription is older than its commit.
+      // Allow for subscriptions that have begun but are not committed yet, and for clock skew.
       const upToMs = time.nowMs() - LIMITS.callMs - READERS.clockSkewMs;
       const answer = await this.#ask(other, { subscriptions: [], askedBy });
       if (answer?.hasToldAll === true) subscribers.toldUpToMs.set(other, upToMs);

@@ -172,7 +172,8 @@ function verdictOn(
 ): 'new' | 'known' | 'needless' | 'differs' | 'needsGroup' {
   const { group, groupId, isBroadcasting, isOnlyIfUsed, topic, topicId } = told;
   const ownId = sharedIdOf(state, topic);
-  // If a client creates the topic here too, this broker group asks.
+  // An auto-created topic that is missing here needs no record: if a client creates it here too, this broker group asks
+  // again.
   if (ownId !== topicId) return ownId === null && topicId === 0 ? 'needless' : 'differs';
   if (isOnlyIfUsed && topicRoleOf(state, here, topic).isUnused === true) return 'needless';
   // Only the catalogue's copy creates a listed consumer group. Otherwise a late call would bring a deleted one back.
@@ -183,12 +184,15 @@ function verdictOn(
   const known = state.pulling.isBroadcasting(group, topic);
   if (known === null) return 'new';
   if (known === isBroadcasting) return 'known';
-  // Offsets that outlived a deletion look like those of a clustering group, and may have been told as such.
+  // Offsets that outlived a deletion look like those of a clustering group, and may have been announced as such.
   if (isBroadcasting) return hasClusteringReader(state, group, topic) ? 'known' : 'new';
   return hasTurnedToClustering(state, told) ? 'new' : 'known';
 }
 
-/** Every new leader repeats what its broker group knows, which may be older than the broadcasts seen here. */
+/**
+ * Whether the announcement proves a switch to clustering. Every new leader repeats what its broker group knows, which
+ * may be older than the broadcasts seen here.
+ */
 function hasTurnedToClustering(state: DerivedState, told: ToldSubscription): boolean {
   if (told.isClusteringNow === true) return true;
   const reader = told.readers?.find(({ clientId }) => clientId === '');
