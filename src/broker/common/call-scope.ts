@@ -22,6 +22,7 @@ export interface ScopeOptions {
 /** The signal of a call that serves several callers, so that none of them can cancel it. */
 export const NEVER: AbortSignal = new AbortController().signal;
 
+/** Invariant: a scope ends once, by `end` or `complete`. Only `end` aborts the signal. */
 export class CallScope {
   /** The controller is created on first use: it costs more than the rest of a send's bookkeeping. */
   #controller: AbortController | null = null;

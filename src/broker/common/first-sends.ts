@@ -24,9 +24,9 @@ export function nameOfFirstSend(duplicate: Duplicate): string {
 }
 
 /**
- * The key under which the nodes of `teller` remember a receipt that a node of `ownGroup` has received. The logs of broker
- * groups have the same offsets, so the offsets of other groups are shifted. If two keys collide, a retry is stored twice;
- * one copy with two keys would lose a message.
+ * The key under which the nodes of `teller` remember a receipt that a node of `ownGroup` has received. The logs of all
+ * broker groups use the same offsets, so those of other groups are shifted. A collision only stores a retry twice,
+ * whereas two keys for one copy could lose a message.
  */
 export function toldKeyOf(receipt: Duplicate, ownGroup: string, teller = ownGroup): PhysicalOffset {
   const { physicalOffset, brokerGroup = ownGroup } = receipt;

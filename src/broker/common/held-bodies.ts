@@ -5,6 +5,7 @@ import { textsLengthOf } from '../../protocol/message-contents.ts';
 import type { BrokerError, BrokerRequest, SendRequest } from './broker-api.ts';
 import { GATEWAY_LIMITS } from './limits/cluster.ts';
 
+/** Invariant: `#sizeBytes` is the sum of what was taken and not yet released, at most `heldBytesMax`. */
 export class HeldBodies {
   #sizeBytes = 0;
 

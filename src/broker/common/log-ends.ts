@@ -8,8 +8,9 @@ interface Logged {
 }
 
 /**
- * Includes entries that are not committed yet, so that a follower knows a message as early as its producer does. The term
- * is that of the last durable entry. If a later entry has a newer one, the leader of the older term can commit no skip.
+ * Includes uncommitted entries, so that a follower knows of a message as early as its producer does. The term is that
+ * of the last durable entry. That is safe if a later entry has a newer term, because the old leader can then commit no
+ * skip.
  */
 export function logEndOf(replica: Logged): LogEnd {
   const { endOffset, groupId } = replica.status();

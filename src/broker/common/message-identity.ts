@@ -149,7 +149,10 @@ export function isSameMessage(a: MessageIdentity, b: MessageIdentity): boolean {
   );
 }
 
-/** A topic with a period renames the key, and the period may be turned on or off between a send and its retry. */
+/**
+ * A topic with an idempotency window renames the key property, and the window may be turned on or off between a send
+ * and its retry.
+ */
 function withStoredKey(properties: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
   const key = properties.get(ONCE_PROPERTY.key);
   if (key === undefined) return properties;

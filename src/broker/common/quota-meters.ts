@@ -52,6 +52,7 @@ export interface Meter extends QuotaKey {
   readonly connections: Set<AbortSignal>;
 }
 
+/** Invariant: at most `metersMax` meters, one per quota key. */
 export class Meters {
   readonly #state: MeteredState;
   readonly #meters = new Map<string, Meter>();
@@ -131,6 +132,8 @@ export class Meters {
 /**
  * A token bucket that can go into debt. A request is admitted while one token is there, and then charged in full: a
  * message larger than the rate still gets through, and the average holds.
+ *
+ * Invariant: after `refill`, the balance is at most the allowance of `burstMs`.
  */
 class TokenBucket {
   #perSecond = 0;

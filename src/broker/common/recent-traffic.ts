@@ -34,7 +34,11 @@ interface Step {
 /** Only the steps in which something happened, the oldest first. */
 type Steps = Record<Period, Step[]>;
 
-/** All times are monotonic. */
+/**
+ * All times are monotonic.
+ *
+ * Invariant: at most `flowsMax` flows. The totals also count the flows that were evicted.
+ */
 export class RecentTraffic {
   /** The steps of each flow, by `keyOf`. */
   readonly #flows = new Map<string, Steps>();

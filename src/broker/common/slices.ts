@@ -9,6 +9,7 @@ export function requireCaller(signal: AbortSignal | undefined): void {
   if (signal?.aborted === true) throw brokerError('callerGaveUp');
 }
 
+/** Invariant: at most one pause is pending, and a new slice begins when it ends. */
 export class Slices {
   readonly #clock: Clock;
   readonly #signal: AbortSignal | undefined;

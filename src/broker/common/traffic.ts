@@ -27,6 +27,7 @@ export interface GroupVolume extends TopicVolume {
 
 type DeliveredVolume = Volume & Pick<GroupVolume, 'group' | 'topic'>;
 
+/** Invariant: `storedTotal` never decreases. The maps are bounded, so they may lack topics that it includes. */
 export class Traffic {
   readonly recent = new RecentTraffic();
   /** The total includes deleted topics. */

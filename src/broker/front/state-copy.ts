@@ -4,6 +4,7 @@ import { type QuotaKey, quotaId } from '../../protocol/quota.ts';
 import type { LocalView } from '../common/broker-api.ts';
 import type * as views from '../common/views.ts';
 
+/** Invariant: only `take` changes the copy, in one synchronous step, and listeners run after the change. */
 export class StateCopy implements LocalView {
   readonly #topics = new Map<string, views.TopicView>();
   readonly #consumerGroups = new Map<string, views.ConsumerGroupView>();

@@ -42,7 +42,7 @@ export const SUBSCRIPTION_SYNC = {
   pauseMsMax: 30_000,
   /** How often a leader asks whether it has been told all. It bounds how early a new consumer starts during an outage. */
   checkPeriodMs: 15_000,
-  /** The queues of deleted topics that are examined for that answer. With more, it is no. */
+  /** Queues of deleted topics that are examined to answer that question. If there are more, the answer is no. */
   formerQueuesMax: 10_000,
 } as const;
 

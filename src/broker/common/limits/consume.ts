@@ -89,9 +89,12 @@ export const AUTO_RENEW = {
 export const SUSPECTS = {
   /** Suspects of two crashes that a consumer holds of one topic. Enough for the 20 threads of an official push consumer. */
   heldAfterTwoMax: 64,
-  /** The same after three crashes. So many come alone after the next one. */
+  /** The same limit after three crashes. After a fourth crash, this many suspects are tried one by one. */
   heldAfterThreeMax: 16,
-  /** How long a consumer gets nothing else, first without finishing any of its work and then for each suspect. */
+  /**
+   * The longest that a consumer gets no other messages: while it finishes none of its earlier work, and then during
+   * each trial.
+   */
   aloneMsMax: 60_000,
   /** A poll that waits because of a suspect is planned again this often. */
   recheckMs: 250,
@@ -182,12 +185,15 @@ export const STEPS = {
   dueLookedAtMax: 1_024,
   /** Deliveries of a client that is gone. */
   releasedMax: 512,
-  /** The pause before the next ones of either kind. */
+  /** The pause between two steps through expired deliveries, or through those of a client that is gone. */
   duePauseMs: 5,
   /** Dead letters on their way, for all dispatchers together and again for the sweep. */
   movesMax: 128,
   movesSizeBytesMax: 4 * MIB,
-  /** A sweep leaves the rest to the next one after this many deliveries that stay, or this many of them that it has tried to move. */
+  /**
+   * A sweep stops after it has examined this many deliveries without effect, or failed to move this many. The next
+   * sweep continues.
+   */
   sweptInVainMax: 16_384,
   movedInVainMax: 256,
   /** Dispatchers or pulls that are woken in one turn of the event loop. */

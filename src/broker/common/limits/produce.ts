@@ -96,7 +96,7 @@ export const MOVED_SENDS = {
   questionMs: 10_000,
   /** How long a closed group has to answer that question for a classic send, whose client waits 3 s. */
   closedQuestionMs: 2_000,
-  /** How long a closed group is asked about classic sends: their retries follow within a minute. */
+  /** How long after its closing a broker group is asked about classic sends. Their retries follow within a minute. */
   closedAskedMs: 120_000,
   /** A question takes further sends until it has this many ids. */
   askedIdsMax: 4_096,

@@ -14,7 +14,10 @@ export const PULL_LIMITS = {
   broadcastQueuesMax: 50_000,
   /** Longer than a long poll plus a client's pause after a failure. After this, receiving members take over the queues. */
   silenceMsMax: 60_000,
-  /** They do so this long after the last classic member has unregistered. Its last offsets are sent without waiting for an answer. */
+  /**
+   * Pop members take the queues this long after the last classic member has unregistered. That member sends its last
+   * offsets one-way.
+   */
   leftMs: 2_000,
   /** How often waiting polls ask for the queues of pulling members. */
   recheckMs: 1_000,

@@ -20,7 +20,7 @@ export const RETENTION = {
   carriedSizeBytesMax: 256 * 1_024 * 1_024,
   /** Dead letters and their replays that one entry passes when it thins a queue. */
   thinnedRowsMax: 1_024,
-  /** After a search for a remainder has found it too large, the next one waits this many times as long as that took. */
+  /** After a search has found the remainder too large, the next search waits this multiple of the time that it took. */
   searchPauseFactor: 9,
   /** A broadcasting member that still pulls this long after it got a message has finished that, and saved its offset. */
   broadcastSettleMs: 5 * 60_000,

@@ -82,7 +82,7 @@ export class AccessAudit {
       throw error;
     }
     const error = errorOf(answer);
-    // A failure is always recorded.
+    // Only the answer to an unfinished change can count as a repeated poll, so a failure is always recorded.
     const state = error !== null && isUnfinished(error) ? error.message : null;
     if (!this.#polls.isRepeated(principal, request, state)) await record(error ?? 'done');
     return answer;

@@ -278,10 +278,13 @@ export class AccessGate {
   }
 
   /**
-   * A node that does not enforce access control may have missed that its group now requires enforcement. A node without a
+   * Whether this node's copy of the rules is current enough for the request.
+   *
+   * A node that does not enforce access control may have missed that its group now requires it. A node without a
    * cluster key cannot be in such a group.
    *
-   * A node certificate may have been revoked. The raft port accepts it all the same, because only peers can bring that news.
+   * A node certificate may have been revoked. The raft port accepts it anyway, because the revocation can only arrive
+   * from peers.
    */
   #isCovered(principal: Principal, needs: Needs, purpose: Purpose): boolean {
     if (principal.kind === 'node') {

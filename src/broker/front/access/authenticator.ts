@@ -17,7 +17,11 @@ import { isSameSecret, openSecret } from '../../common/secret-seal.ts';
 import { type User, type UsersView, validOldSecrets } from '../../common/views.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
 
-/** Tracks recent sign-ins at this node that used a secret replaced by a rotation. */
+/**
+ * Tracks recent sign-ins at this node that used a secret replaced by a rotation.
+ *
+ * Invariant: at most `oldSecretUsesMax` entries, least recent first.
+ */
 class OldSecretUses {
   /** Uses by user and address, oldest first. */
   readonly #uses = new Map<string, OldSecretUse & { readonly sealedSecret: string }>();
@@ -101,6 +105,7 @@ const UNSIGNED = worded('unsigned');
 const NO_SECRET = keyOf('nobody has this secret');
 const NODE: Principal = { kind: 'node' };
 
+/** Invariant: a change of the cluster keys replaces `#clusterSecrets` and drops every decrypted secret. */
 export class Authenticator {
   readonly #options: AuthenticatorOptions;
   #clusterSecrets: readonly { user: string; keyId: string; secret: KeyObject }[] = [];

@@ -15,6 +15,7 @@ export interface BrokerMachinesOptions {
   readonly clock: Clock;
 }
 
+/** Invariant: at most one refresh runs at a time. A refresh drops the hosts that are no longer listed. */
 export class BrokerMachines {
   readonly #options: BrokerMachinesOptions;
   readonly #ipsByHost = new Map<string, readonly string[]>();

@@ -55,6 +55,7 @@ export function purposeOfAdmin(request: AdminRequest): Purpose {
   return request.kind === 'lift' || !isChange(request) ? 'diagnosis' : 'any';
 }
 
+/** Invariant: `#heldCount` is the number of requests that wait for a confirmation, at most `heldRequestsMax`. */
 export class CurrentRules {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   #freshness: Freshness | null = null;

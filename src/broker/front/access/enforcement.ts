@@ -81,6 +81,6 @@ export class Enforcement {
 /** Administration: it changes more than messages and offsets, or shows what only super users see. */
 export function isOperation(needs: Needs): boolean {
   if (typeof needs === 'string') return needs === 'operator';
-  // A request that a reader may make is no administration, even if the right to delete allows it too.
+  // A request that a read permission allows is not administration, even if the delete permission allows it too.
   return needs.some(({ anyOf }) => anyOf.every((action) => CHANGING.includes(action)));
 }

@@ -1,4 +1,4 @@
-/** To whose share of a port the things count that a caller opens or registers. */
+/** Decides whose share of a port is charged for what a caller opens or registers. */
 import { anonymousAt, type Holder, userNamed } from '../../../base/shares.ts';
 import type { Principal } from './authenticator.ts';
 

@@ -12,6 +12,7 @@ export interface KeyUsesOptions {
   readonly keys: KeyRing | null;
 }
 
+/** Invariant: `#positions` is dropped whenever the cluster keys change. */
 export class KeyUses {
   readonly #options: KeyUsesOptions;
   /** When an archiver last reported, by the id of its key; empty for credentials that need none. */

@@ -29,6 +29,10 @@ export interface Followed {
   onApplied(listener: () => void): void;
 }
 
+/**
+ * Invariant: the version of `#required` never decreases. Once a serving node refuses its callers, only a restart ends
+ * that.
+ */
 export class NodeSecurity {
   readonly #own: NodeSecurityOptions['own'];
   readonly #listeners: ((required: Requirement) => void)[] = [];

@@ -53,6 +53,7 @@ interface Lookup {
 
 const SIGN_IN = { kind: 'signIn' };
 
+/** Invariant: the only state is the last lookup at the provider. Sign-ins themselves are kept in the tokens. */
 export class People {
   readonly #options: PeopleOptions;
   #lookup: Lookup | null = null;

@@ -26,6 +26,7 @@ interface Verdicts {
   count: number;
 }
 
+/** Invariant: a cached verdict belongs to one immutable `User` object, so no change of rules leaves a stale one. */
 export class Permissions {
   readonly #options: PermissionsOptions;
   readonly #authenticator: Authenticator;

@@ -22,6 +22,7 @@ interface Line extends AccessRefusal {
   readonly toldAtMs: number;
 }
 
+/** Invariant: at most `refusalsKeptMax` lines are kept, and at most `refusalsLoggedMax` are reported per period. */
 export class RefusalLog {
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   readonly #tell: (event: AccessEvent) => void;

@@ -16,6 +16,7 @@ export interface FailedRequest {
   readonly request: unknown;
 }
 
+/** Invariant: `#waitingBytes` is the size of the refusals in `#waiting`, at most `delayedRefusalsBytesMax`. */
 export class RefusalPacer {
   /** Failures by connection, least recent first. */
   readonly #failures = new Map<string, { readonly count: number; readonly atMs: number }>();
@@ -28,7 +29,7 @@ export class RefusalPacer {
 
   /** @returns when to answer with this error; null: at once */
   delayFor(error: unknown, { peer, request }: FailedRequest, clock: Clock): Promise<void> | null {
-    // An unconfirmed refusal also tells a guesser that the secret was wrong.
+    // A timeout that wraps an unconfirmed refusal also reveals that the secret was wrong, so delay it too.
     const refusal = error instanceof BrokerError && error.code === 'timeout' ? error.cause : error;
     if (!(refusal instanceof BrokerError) || refusal.code !== 'unauthenticated') return null;
     const nowMs = clock.monotonicMs();

@@ -8,6 +8,7 @@ import type { Named } from './audit-event.ts';
 import type { Client } from './authenticator.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
 
+/** Invariant: the cache is bounded. Losing an entry only writes one more audit record. */
 export class RepeatedPolls {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #last = new LruCache<string, { readonly state: string | null; readonly atMs: number }>(

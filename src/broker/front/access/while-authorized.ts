@@ -76,7 +76,8 @@ async function poll<T extends BrokerResponse | BrokerReply>(
   onAbort(gone, end);
   if (gone.aborted) end();
   const unwatch = gate.watch(principal, needs, end);
-  // The copy can lapse during the wait, and the leader of another group checks no principal.
+  // Authorize again after the wait: the copy of the rules can go stale meanwhile, and the leader of another broker
+  // group checks no principal.
   const authorizeAgain = () => gate.authorize(principal, needs, request, purposeOf(request));
   try {
     const answer = await run(ending.signal).catch(async (error: unknown) => {

@@ -10,7 +10,10 @@ export const SEND_WINDOW = {
   sizeBytesMax: 16 * MIB,
   /** The window is sized so that a send takes this long. Acknowledgements and administration share the log with them. */
   targetMs: 250,
-  /** When nothing is stored for this long, the sends in progress wait for something else than their turn, and no longer count. */
+  /**
+   * If nothing is stored for this long, the sends in progress are stalled rather than queued, and no longer count
+   * against the window.
+   */
   stuckMs: 1_000,
   /** A pause between two outcomes counts as work up to this length. The rest is a stall. */
   gapMsMax: 500,
@@ -28,9 +31,15 @@ export const SEND_LINES = {
   overloadedShare: 0.25,
   /** A connection counts as overloaded until this long after its last refusal. */
   calmMs: 1_000,
-  /** A node does until this long after a send has waited too long. Its queues need that time to fill again. */
+  /**
+   * A node counts as overloaded until this long after a send has waited too long. Its queues need that time to fill
+   * again.
+   */
   nodeCalmMs: 3_000,
-  /** Behind so many sends, more can wait unseen in the client, whose cancellations are then the only sign of overload. */
+  /**
+   * With this many sends waiting, more may be queued unseen in the client. Its cancellations are then the only sign of
+   * overload.
+   */
   crowdedCount: 4_096,
   /** For all connections together. One may hold four times what remains free. */
   heldBytesMax: 256 * MIB,

@@ -71,7 +71,10 @@ export class SendAdmission {
   readonly #turns = new FairQueue<SendLine, null>();
   #heldBytes = 0;
   #overloadedUntilMs = Number.NEGATIVE_INFINITY;
-  /** Begun in this turn of the event loop, as far as a step or a stored send has shown its start. */
+  /**
+   * Bytes begun in this turn of the event loop. Approximate: only a step or a stored send shows that a new turn has
+   * started.
+   */
   #stepBytes = 0;
   #isStepDue = false;
   #sweeper: Timer | null = null;
@@ -115,7 +118,7 @@ export class SendAdmission {
     this.#wake();
   }
 
-  /** For a send of which only the size has arrived. If so, the caller must refuse it. */
+  /** Decides by the size alone, before the body has arrived. @returns true if the caller must refuse the send */
   refuses(
     line: SendLine,
     { budgetMs, heldBytes }: Pick<OfferedSend, 'budgetMs' | 'heldBytes'>,
@@ -182,7 +185,8 @@ export class SendAdmission {
       const { atMs, send } = line.first;
       const waitMs = this.#waitOf(line, nowMs);
       if (waitMs > Math.max(LIMITS.waitMsMin, this.#waitMsMaxOf(line, send, nowMs))) {
-        // A short deadline, or a cancellation, says too little about the other connections.
+        // Only a long wait marks the whole node as overloaded. A short deadline or a cancellation says little about
+        // other connections.
         if (waitMs > 2 * SEND_WINDOW.targetMs) this.#overloadedUntilMs = nowMs + LIMITS.nodeCalmMs;
         this.#shed(line, nowMs);
         return;
@@ -216,7 +220,10 @@ export class SendAdmission {
     send.refuse();
   }
 
-  /** A user's large sends count as another user. Otherwise a small one would wait for one of each connection. */
+  /**
+   * A user's large sends take turns as a separate user. Otherwise a small send would wait behind a large one of each
+   * connection.
+   */
   #awaitTurn(line: SendLine, { send }: Waiting): void {
     const { user } = line.holder;
     line.hasTurn = true;

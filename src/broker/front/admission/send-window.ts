@@ -22,6 +22,10 @@ export interface Begun {
   next: Begun | null;
 }
 
+/**
+ * Invariant: `#usedBytes` is the sum of `sizeBytes` over the list from `#oldest` to `#newest`, which is in starting
+ * order.
+ */
 export class SendWindow {
   readonly #clock: Clock;
   #sizeBytes: number = LIMITS.firstBytes;
@@ -43,7 +47,7 @@ export class SendWindow {
     return this.#usedBytes < this.#sizeBytes;
   }
 
-  /** A clock that stands still while nothing ends, as in an election or a stall of a disk. */
+  /** A clock that stops while no send ends, as during an election or a disk stall. */
   workedMs(nowMs: number): number {
     return this.#workedMs + Math.min(nowMs - this.#endedAtMs, LIMITS.gapMsMax);
   }

@@ -37,8 +37,9 @@ export class NoAnswer extends Error {
 }
 
 /**
- * The refusal of a request beyond a share of the port. Clients read a refusal as "no offset" or "no members".
- * The messages of a POP that was served come again without losing an attempt only if its connection closes.
+ * Refuses a request that exceeds a share of the port. The connection is closed instead where clients would read a
+ * refusal as "no offset" or "no members", and after a served POP, whose messages only then return without losing an
+ * attempt.
  */
 export function busyRefusal({ code }: Frame, why: string, isServed = false): Error {
   const isMisread =

@@ -5,6 +5,7 @@ import { isServed, requestNameOf } from './dispatch.ts';
 import type { Environment } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 
+/** Invariant: `#loggedAtMs` has only the names of served requests and `unsupported`, so callers cannot grow it. */
 export class DroppedRequests {
   readonly #environment: Pick<Environment, 'clock' | 'counters' | 'logger'>;
   /** Time of the last log line, by request name. */

@@ -234,7 +234,10 @@ class Clients {
     return [...this.#open.keys()].flatMap(({ sentAtMs }) => sentAtMs ?? []);
   }
 
-  /** Closes the oldest connection of the address that has proved no user. Behind a load balancer, it would keep users out. */
+  /**
+   * Closes the oldest unauthenticated connection from the address. Behind a load balancer, such connections could lock
+   * users out.
+   */
   #closeStranger(address: string): boolean {
     if (this.#environment.access.mode !== 'enforce') return false;
     for (const each of this.#arrivals.get(address)) {

@@ -66,7 +66,8 @@ async function homeOf(
     return await ask(gateway, { kind: 'homeHost', topic }, context);
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
-    // The home has no leader. The messages matter more, and most queries reach its master.
+    // The home has no leader. Return the messages anyway: they matter more than their store host, and most queries
+    // reach the home's master.
     return groupNumbers.some((number) => number !== 0) ? { storeHost } : null;
   }
 }

@@ -39,7 +39,11 @@ export interface WrittenDrafts {
   readonly id: PlainProperties;
 }
 
-/** One object serves all frames. It describes the last one, if `read` accepted that. */
+/**
+ * One object serves all frames.
+ *
+ * Invariant: it describes the frame of the last call of `read`, and only if that call returned true.
+ */
 export class PlainMessages {
   /** The properties of all messages. */
   #texts = new ByteBuilder();

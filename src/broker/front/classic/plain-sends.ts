@@ -42,7 +42,11 @@ import { answerToSend, clientIdOf, occasionOfBatch } from './sending.ts';
 
 const SEND = { kind: 'send' };
 
-/** What the drafts of one connection share. */
+/**
+ * What the drafts of one connection share.
+ *
+ * Invariant: `clientId` and `#added` belong to `#group` and `#suffix`, and change together with them.
+ */
 export class Producer {
   readonly connection: FrameConnection;
   readonly recipient: ProducerConnection;
@@ -114,6 +118,9 @@ interface Caller extends Pick<CallContext, 'authorizedUsers'> {
 const ANYBODY: Caller = { user: undefined, authorizedUsers: undefined };
 const NO_CHECKS: DraftedSend['firstChecks'] = [];
 
+/**
+ * Invariant: `#answered` has each producer with unwritten answers once, and a flush is scheduled while it is not empty.
+ */
 export class PlainSends {
   readonly #environment: Environment;
   readonly #reader = new PlainSendReader();

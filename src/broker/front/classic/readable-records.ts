@@ -62,7 +62,10 @@ const GIVE_UP = {
   isGivenUp: true,
 } as const;
 
-/** Decides about a body that is too large to expand. Tools only look, and a reader of its own dead letters would copy it for ever. */
+/**
+ * Decides about a body that is too large to expand. Tools only browse, and a group that reads its own dead letters
+ * would copy the message for ever, so neither makes a dead letter.
+ */
 export function becomesDeadLetter(
   group: string,
   topic: string,

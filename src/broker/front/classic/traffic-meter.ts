@@ -22,6 +22,7 @@ interface Sample {
   readonly received: number;
 }
 
+/** Invariant: at most `SAMPLES_MAX` samples, one per period. */
 export class TrafficMeter {
   /** Start time, by the wall clock. */
   readonly startedAtMs: number;

@@ -31,6 +31,7 @@ type Head = Pick<Frame, 'opaque' | 'isOneway'> & { readonly form?: HeaderForm };
 const reader = new PlainSendReader();
 const output = new ByteBuilder();
 
+/** Invariant: a flush is scheduled while `#refused` is not empty. */
 export class WaitingSends {
   readonly producer: Producer;
   readonly #environment: Pick<Environment, 'admission' | 'clock'>;
@@ -120,7 +121,7 @@ class WaitingFrame implements OfferedSend {
       this.#owner.refuse(this);
       return;
     }
-    // The usual path logs the loss. It ends one open request.
+    // The usual path logs the dropped send and ends one open request, so count this send as exactly one.
     this.#connection.countAsOpen(1 - this.#requestCount);
     this.#owner.producer.answerWith(this.#frame, () =>
       Promise.reject(new Refusal(RESPONSE_CODE.systemBusy, BUSY_TEXT)),

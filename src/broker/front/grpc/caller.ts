@@ -79,7 +79,7 @@ function withoutRepeats(text: string): string {
   if (!text.includes(',') || text.length > REPEATED_LENGTH_MAX) return text;
   if (/^[, ]+$/.test(text)) return '';
   const joined = `${text}, `;
-  // A text recurs in its own double first after its shortest period.
+  // The first place where a text recurs in two copies of itself is its shortest period.
   const period = (joined + joined).indexOf(joined, 1);
   return joined.slice(0, period - ', '.length);
 }

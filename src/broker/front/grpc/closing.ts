@@ -1,6 +1,8 @@
 /**
- * Tells long polls that the endpoint is closing. Not an AbortSignal, which warns of a leak above ten listeners; here there is
- * one for each open poll.
+ * Tells long polls that the endpoint is closing. Not an AbortSignal, which warns of a leak above ten listeners; here
+ * there is one for each open poll.
+ *
+ * Invariant: each listener is called at most once, and none is kept after `begin`.
  */
 export class Closing {
   readonly #listeners = new Set<() => void>();
@@ -26,7 +28,11 @@ export class Closing {
   }
 }
 
-/** Tracks the calls being served, so that closing can wait for them. A rejection is a bug and stays unhandled. */
+/**
+ * Tracks the calls being served, so that closing can wait for them. A rejection is a bug and stays unhandled.
+ *
+ * Invariant: `#count` is the number of calls between `begin` and `end`.
+ */
 export class InFlightCalls {
   #count = 0;
   readonly #idleWaiters: (() => void)[] = [];

@@ -19,6 +19,7 @@ export interface Grant {
   readonly atMs: number;
 }
 
+/** Invariant: a connection's metadata has at most one grant, which is validated again at every use. */
 export class Grants {
   readonly #access: AccessGate;
   readonly #byMetadata = new MetadataNote<Grant>();

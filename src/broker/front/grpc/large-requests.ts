@@ -9,6 +9,7 @@ import { LARGE_REQUESTS as LIMITS } from './limits.ts';
 /** An empty message takes two varints, and was measured at 110 bytes of heap. */
 const BYTES_PER_VARINT = 56;
 
+/** Invariant: `#roomBytes` is the limit minus the requests between `take` and `release`, and is never negative. */
 export class LargeRequests {
   readonly #sizesBytes = new WeakMap<object, number>();
   /** Sends have their own room, so that waiting polls cannot keep them out. */

@@ -55,9 +55,9 @@ export const CLIENT_REPORT_INTERVAL_MS_MAX = 10_000;
 export const BACKGROUND_CALLS = {
   runningMax: 16,
   timeoutMs: 5_000,
-  /** What a waiting one counts besides its subject. */
+  /** The bytes charged for a queued call, in addition to its subject. */
   sizeBytes: 200,
-  /** A leader answers its own without a turn of the event loop, so a pause follows this many in a row. */
+  /** A leader answers its own calls without yielding to the event loop, so a pause follows this many in a row. */
   inRowMax: 64,
   pauseMs: 5,
 } as const;

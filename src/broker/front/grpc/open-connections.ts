@@ -3,6 +3,7 @@ import { sharedAbortController } from '../../../base/abort-listeners.ts';
 import type { Parting } from '../../../rpc/http2-sockets.ts';
 import { normalizedPeer } from './addresses.ts';
 
+/** Invariant: an address maps to its newest connection. The close of an older one leaves that entry alone. */
 export class OpenConnections {
   readonly #byPeer = new Map<string, AbortSignal>();
 

@@ -11,6 +11,7 @@ import { type ClosureListener, Http2Sockets } from '../../../rpc/http2-sockets.t
 import { inflateMessage } from '../../../rpc/inflate.ts';
 import { PLAIN_TEXT_MS_MAX } from './limits.ts';
 
+/** Invariant: a peer is in `#dismissals` only while its connection is open. */
 export class PlainTextRefusals {
   readonly #clock: Clock;
   readonly #sockets: Http2Sockets;

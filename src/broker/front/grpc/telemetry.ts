@@ -87,6 +87,7 @@ function checkFilters({ subscription }: Settings): void {
   }
 }
 
+/** Invariant: no command is sent before the first settings (`#lastReply`), or after the stream has closed. */
 class TelemetryStream implements ClientStream {
   readonly holder: Holder;
   readonly #environment: Environment;

@@ -7,7 +7,10 @@ import type { Environment } from './environment.ts';
 import { CODE } from './status-codes.ts';
 
 export const BUSY = { status: { code: CODE.tooManyRequests, message: BUSY_TEXT } } as const;
-/** More than its objects take, so that waiting sends leave a third of a user's open calls to its consumers. */
+/**
+ * Deliberately more than a waiting send's objects take, so that waiting sends leave a third of a user's open calls to
+ * its consumers.
+ */
 const WAITING_BYTES = 8 * KIB;
 
 type Surroundings = Pick<Environment, 'admission' | 'counters'>;

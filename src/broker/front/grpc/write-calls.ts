@@ -59,6 +59,10 @@ export function writing<Request extends object, Asked extends WriteRequest>(
   return (call) => new Write(writer, call).start();
 }
 
+/**
+ * Invariant: the call is answered once, and then releases what it took: its memory, its place in the send window and
+ * its use of this node.
+ */
 class Write<Request extends object, Asked extends WriteRequest>
   extends UnaryContext
   implements Waiter

@@ -59,6 +59,7 @@ interface Call {
 /** Sampled deliveries whose handles are remembered; settling an older one makes no span. */
 const DELIVERIES_MAX = 10_000;
 
+/** Invariant: `#byHandle` has only sampled deliveries, at most `DELIVERIES_MAX`. */
 export class MessageSpans {
   readonly #api: OpenTelemetryApi;
   readonly #clock: Pick<Clock, 'wallMs'>;

@@ -66,6 +66,7 @@ const INTERRUPTED: TryResult = { kind: 'interrupted' };
 
 const BY_ITSELF: ChangeOptions = { ...NO_OPTIONS, actor: OWN_ACTOR };
 
+/** Invariant: `#openCount` is the number of calls being answered, at most `ADMIN_CALLS_MAX`. */
 export class Admin {
   readonly #options: AdminOptions;
   readonly #self: NodeId;
@@ -219,7 +220,8 @@ export class Admin {
       if (isLeading) return answered(await this.#answerAsLeader(call));
       const leader = replica.leader();
       if (call.hops > 0) return { kind: 'reply', reply: this.#notLeader() };
-      // The lift was authorized by rules that no leader has confirmed, so it must not outlast them.
+      // Fail instead of waiting for a leader: the lift was authorized by unconfirmed rules, which may have changed by
+      // then.
       if (leader === null && request.kind === 'lift')
         return { kind: 'reply', reply: failure(timedOut(request, leader)) };
       if (leader === null || leader === this.#self) return { kind: 'again' };
@@ -266,7 +268,7 @@ export class Admin {
     return handler.answer(request);
   }
 
-  /** A replacement stands where the old node stood. */
+  /** Adds the location to the ticket of a replacement, which inherits it from the old node. */
   #withWholeTicket(change: AdminChange, response: AdminResponse): AdminResponse {
     if (response.kind !== 'changed' || response.ticket === null) return response;
     const { ticket } = response;

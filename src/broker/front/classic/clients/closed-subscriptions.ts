@@ -11,6 +11,7 @@ import type { Peer } from './peer.ts';
 
 type Closed = Pick<Subscription, 'filter' | 'version'>;
 
+/** Invariant: the cache is bounded in keys, in subscriptions per key and in their length. */
 export class ClosedSubscriptions {
   /** By host, consumer group and topic. Members of one host that differ in their filter cannot be told apart. */
   readonly #closed = new LruCache<string, readonly Closed[] | 'mixed'>(LIMITS.closedCountMax);

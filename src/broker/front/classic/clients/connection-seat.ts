@@ -3,6 +3,7 @@ import type { Holder, Shares } from '../../../../base/shares.ts';
 import type { Principal } from '../../access/access-gate.ts';
 import { holderOf } from '../../access/holder.ts';
 
+/** Invariant: the connection holds at most one seat, that of `holder`, and exactly while `#isTaken` is set. */
 export class ConnectionSeat {
   holder: Holder;
   /** Why the connection is not served. */

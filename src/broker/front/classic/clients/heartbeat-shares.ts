@@ -11,6 +11,7 @@ interface Counted {
   sizeBytes: number;
 }
 
+/** Invariant: a connection is charged for exactly one heartbeat, the last that was accepted, until `release`. */
 export class HeartbeatShares {
   readonly #bytes = new Shares(CLASSIC_SHARES.heartbeats);
   readonly #memberships = new Shares(CLASSIC_SHARES.memberships);
@@ -29,7 +30,7 @@ export class HeartbeatShares {
       sizeBytes: 0,
     };
     this.#counted.set(peer, own);
-    // Bytes are given back last, since taking them again could be refused.
+    // Shrink the byte lease only at the end: if the memberships are refused, growing it back could be refused too.
     const refusal =
       own.bytes.resize(Math.max(own.sizeBytes, heartbeat.sizeBytes)) ??
       own.memberships.resize(membershipCountOf(heartbeat));

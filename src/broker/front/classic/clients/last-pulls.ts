@@ -17,6 +17,7 @@ type Origin = Pick<PullRequest, 'topicNumber' | 'answeredEpoch'>;
 const QUEUE_ID_MAX = 0xffff;
 const NO_GROUP = '';
 
+/** Invariant: all notes are keyed weakly by their connection, so they end with it. */
 export class LastPulls {
   readonly #clock: Clock;
   /** The last answers to broadcasting members. */
@@ -36,7 +37,10 @@ export class LastPulls {
     this.#clock = clock;
   }
 
-  /** Comes before every other note about the pull, and counts for them all. @throws BrokerError */
+  /**
+   * Call before any other note about the pull: it charges the connection's share for all of them.
+   * @throws BrokerError
+   */
   note(connection: Peer, { group, topic, queueId }: GroupQueue): void {
     checkNameSizes({ group, topic });
     const key = `${queueId} ${group} ${topic}`;
@@ -46,7 +50,7 @@ export class LastPulls {
     this.#pulledAtMs.set(connection, queues.set(key, this.#clock.monotonicMs()));
   }
 
-  /** Counts a queue about which the connection has only asked, for the notes on that. @throws BrokerError */
+  /** Charges the connection's share for a queue that it has only asked about, and not pulled. @throws BrokerError */
   noteQuestion(connection: Peer, { topic, queueId }: Omit<GroupQueue, 'group'>): void {
     this.note(connection, { group: NO_GROUP, topic, queueId });
   }

@@ -19,7 +19,11 @@ const SALT_STEP = 0x9e37_79b1;
  */
 export type Sight = 'other' | 'twin' | 'repeat';
 
-/** One table serves all connections of a node. A send replaces the earlier send in its slot. */
+/**
+ * One table serves all connections of a node. A send replaces the earlier send in its slot.
+ *
+ * Invariant: the table has a fixed size, and connections are told apart only by their salts.
+ */
 export class SendSlots {
   readonly words = new Int32Array(LIMITS.latestSendsMax * SLOT.length);
   #salt = 0;
@@ -30,6 +34,7 @@ export class SendSlots {
   }
 }
 
+/** Invariant: sends are keyed with `#salt`, so a new salt forgets them all without touching the table. */
 export class LastSends {
   /** Rises with each send whose id differs from that of the previous send. */
   sequence = 0;

@@ -34,6 +34,10 @@ export interface LocalMembersOptions {
 type Members = ReadonlyMap<string, ListedMembers>;
 const NO_MEMBERS: Members = new Map();
 
+/**
+ * Invariant: the indexes list each peer in `#peers` under the names in its last heartbeat. One report is in flight at a
+ * time.
+ */
 export class LocalMembers {
   readonly pulls: LastPulls;
   readonly starts: QueueStarts;
@@ -236,7 +240,7 @@ export class LocalMembers {
   #tell(groups: readonly ListedMembers[]): void {
     const [now, later]: [MemberNotice[], MemberNotice[]] = [[], []];
     for (const { group, clientIds: active, idleIds = [] } of groups) {
-      // No client id is empty.
+      // The empty string separates the two lists; no client id is empty.
       const clientIds = [...active, '', ...idleIds];
       const before = this.#told.get(group) ?? [];
       if (before.join(' ') === clientIds.join(' ')) continue;

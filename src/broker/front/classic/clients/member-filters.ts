@@ -8,6 +8,7 @@ import type { Peer } from './peer.ts';
 
 type Reported = NonNullable<GroupMembers['filters']>[number];
 
+/** Invariant: a filter from a pull is used only while the member's heartbeat has a placeholder for that topic. */
 export class MemberFilters {
   /** By consumer group and topic: the filters of the pulls of members whose heartbeats name none. */
   readonly #pulledWith = new WeakMap<Peer, Map<string, MessageFilter>>();

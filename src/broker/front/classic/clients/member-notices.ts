@@ -13,6 +13,7 @@ export interface MemberNotice {
   readonly group: string;
 }
 
+/** Invariant: a connection has at most one pending notice per consumer group. */
 export class MemberNotices {
   readonly #clock: Clock;
   /** The consumer groups of each connection. They leave in one write. */

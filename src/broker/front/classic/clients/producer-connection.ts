@@ -8,6 +8,7 @@ export interface Recipient {
 /** The recipient of one-way sends, which no client library retries. */
 export const NO_LISTENER: Recipient = { isCut: false };
 
+/** Invariant: `isCut` is set only at the close, and not if the client has unregistered since its last send. */
 export class ProducerConnection implements Recipient {
   isCut = false;
   #isLeaving = false;

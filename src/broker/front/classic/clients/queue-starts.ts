@@ -19,6 +19,7 @@ interface Entry {
 /** In place of the offset to which a member was moved. */
 const SERVED = -1;
 
+/** Invariant: all entries are keyed weakly by their connection, so they end with it. */
 export class QueueStarts {
   readonly #clock: Clock;
   readonly #entries = new WeakMap<object, Map<string, Entry>>();
@@ -47,7 +48,10 @@ export class QueueStarts {
     this.#set(connection, `told ${queueId} ${topic}`, offset, READERS.startQuestionMs);
   }
 
-  /** Whether the client has just got this offset from the broker. That holds once: any answer may put it into the file. */
+  /**
+   * Whether the broker has just told the client this offset. True only once, because after any answer the offset may
+   * come from the client's file.
+   */
   takeTold(connection: object, { queueId, topic }: Queue, offset: number): boolean {
     const key = `told ${queueId} ${topic}`;
     const told = this.#get(connection, key);

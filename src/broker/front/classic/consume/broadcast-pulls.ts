@@ -37,8 +37,9 @@ export async function pullAsBroadcaster(
     queueId,
     ...(mayBeFromFile && { fileOffset: queueOffset }),
   } as const;
-  // A client that still works on old messages would take the end of one for that of the new message at its offset.
-  // `moved` makes it drop them. An older Java client then begins as before, and goes to the given offset only after `passed`.
+  // A client that still processes old messages would mistake their completion for that of the new messages at the same
+  // offsets. `moved` makes it drop them. An older Java client then restarts at its old offset, and follows only
+  // `passed`.
   const sentBack = async (pulled: Pulled, hasBegun = false): Promise<Pulled> => {
     if (isTold || wasMoved || hasBegun) {
       if (!isTold) await ask(gateway, { ...question, isFileStale: true }, context);
@@ -58,7 +59,8 @@ export async function pullAsBroadcaster(
   const owed =
     owedFromMs === undefined ? null : await owedOffset(gateway, request, owedFromMs, context);
   if (owed !== null && queueOffset > owed) {
-    // Only its stale file sends back a member that has begun. It has no old messages, and a move could cost it its offset.
+    // A member that has begun is sent back only because of its stale file. It holds no old messages, and `moved` could
+    // make it lose its offset.
     const { fileOffset, ...plain } = question;
     const hasBegun =
       fileOffset !== undefined && (await ask(gateway, plain, context)).owedFromMs === undefined;

@@ -24,7 +24,7 @@ export const heartbeat: Handler = async ({ body, language, version }, peer, envi
 /** For each connection with an announcement under way, the heartbeat that is announced next. */
 const nextAnnouncements = new WeakMap<Peer, Heartbeat | null>();
 
-/** One at a time for each connection, since no limit counts what goes on after the answer. */
+/** Runs one announcement at a time per connection, because no limit covers work that continues after the answer. */
 async function announceSerially(
   said: Heartbeat,
   peer: Peer,

@@ -6,6 +6,7 @@
  */
 import type { Parting } from '../../../../rpc/http2-sockets.ts';
 
+/** Invariant: `#followedOn` is recorded only while the path is unbroken. */
 export class AnswerPath {
   readonly #connection: AbortSignal;
   readonly #stream: AbortSignal | null;
@@ -33,8 +34,9 @@ export class AnswerPath {
   }
 
   /**
-   * A push consumer polls a queue again only after its last poll has ended. A poll on another connection may follow a break that
-   * this node has yet to notice, so it proves nothing unless a proxy has finished with the first.
+   * Whether the answer has provably arrived: a push consumer polls a queue again only after its last poll has ended. A
+   * poll on another connection may follow an unnoticed break, so it counts only if a proxy closed the first connection
+   * after one call.
    */
   get hasArrived(): boolean {
     if (this.#followedOn === null) return false;

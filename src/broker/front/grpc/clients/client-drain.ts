@@ -45,6 +45,9 @@ export interface ClientDrainOptions {
   readonly isLeaving: () => boolean;
 }
 
+/**
+ * Invariant: a client's send is refused at most once per departure, unless the client was evicted from `#activities`.
+ */
 export class ClientDrain {
   readonly #options: ClientDrainOptions;
   readonly #activities = new Map<string, Activity>();

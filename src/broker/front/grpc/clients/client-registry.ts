@@ -103,6 +103,10 @@ interface Client {
   streamEnd: AbortController | null;
 }
 
+/**
+ * Invariant: `#leases` has one entry per open stream. `#proven` is a subset of `#producers`, and both have only clients
+ * in `#clients`.
+ */
 export class ClientRegistry {
   readonly senders = new RecentSenders();
   readonly #clients = new Map<string, Client>();

@@ -57,12 +57,15 @@ export interface HeldDeliveriesOptions {
   readonly closing: Closing;
 }
 
+/**
+ * Invariant: a handle belongs to at most one answer, and an answer stays in `#byCall` until its last handle is settled.
+ */
 export class HeldDeliveries {
   readonly #options: HeldDeliveriesOptions;
   readonly #shares: Shares;
   readonly #byCall = new InFlightMap<string, Answer>();
   readonly #byHandle = new InFlightMap<string, Answer>();
-  /** The answers that no poll has followed yet. */
+  /** The last answer of each lane, until the client's next poll. */
   readonly #byLane = new InFlightMap<string, Answer>();
   #timer: Timer | null = null;
 
@@ -164,7 +167,10 @@ export class HeldDeliveries {
     });
   }
 
-  /** It ends before the next scan, which repeats what has failed. Any error but the broker's is a bug, and ends the process. */
+  /**
+   * The call times out before the next scan, which retries failures. Any error other than BrokerError is a bug, and
+   * ends the process.
+   */
   #renewInBackground(answers: readonly Answer[]): void {
     void this.#renew(answers).catch((error: unknown) => {
       if (!(error instanceof BrokerError)) throw error;

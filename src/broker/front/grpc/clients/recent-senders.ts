@@ -10,6 +10,7 @@ interface Sender {
   readonly topics: Map<string, number>;
 }
 
+/** Invariant: `#pairCount` is the number of topics over all senders, at most `LISTED_CLIENTS_MAX`. */
 export class RecentSenders {
   readonly #senders = new Map<string, Sender>();
   /** Pairs of sender and topic. */

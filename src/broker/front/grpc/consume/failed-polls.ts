@@ -9,6 +9,7 @@ import { LruCache } from '../../../../base/lru-cache.ts';
 import { BrokerError, type ReceiveRequest } from '../../../common/broker-api.ts';
 import { FAILED_POLLS } from '../limits.ts';
 
+/** Invariant: an attempt id leaves `#failed` when a poll takes it, so two new polls never borrow the same id. */
 export class FailedPolls {
   /** Attempt ids that no poll uses now, by client, consumer group and topic. */
   readonly #failed = new LruCache<string, readonly string[]>(FAILED_POLLS.lanesMax);

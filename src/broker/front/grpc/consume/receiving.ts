@@ -76,7 +76,7 @@ async function answerPoll(
     giveBack(own, call, messages);
     return;
   }
-  // Before the end of the call, which drops its request.
+  // Do this before the call ends, because its request is dropped then.
   const [first] = messages;
   if (first !== undefined) {
     if (call.request.autoRenew) hold(own, call, messages);

@@ -7,6 +7,7 @@
 import { LruCache } from '../../../../base/lru-cache.ts';
 import { TOPIC_ROTATION as LIMITS } from '../limits.ts';
 
+/** Invariant: `#credits` has only positive, bounded values. */
 export class TopicRotation {
   /** By client: how many empty polls may still end at once. Only deliveries add to it, so no client spins. */
   readonly #credits = new LruCache<string, number>(LIMITS.clientsMax);

@@ -16,6 +16,7 @@ export interface BrowserSession {
   usedAtMonotonicMs: number;
 }
 
+/** Invariant: only hashes of cookies are kept. Opening a session ends the oldest ones beyond the limits of its user. */
 export class Sessions {
   readonly #clock: Clock;
   readonly #cookieName: string;

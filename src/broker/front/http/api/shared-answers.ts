@@ -18,6 +18,7 @@ interface Before {
   readonly untilMs: number;
 }
 
+/** Invariant: at most `sharedMax` answers. Callers share the pending answer of a name. */
 export class SharedAnswers {
   readonly #clock: Clock;
   /** Cached answers, oldest first. */

@@ -24,6 +24,7 @@ type Part = AnswerTo<MessageSearchRequest> & {
   readonly left: SearchMatch[];
 };
 
+/** Invariant: at most `tableStepsMax` steps run at a time. All other state of a search is in its cursor. */
 export class TopicSearch {
   readonly #sources: PageSources;
   #runningCount = 0;

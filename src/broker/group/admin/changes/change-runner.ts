@@ -59,6 +59,9 @@ export interface ChangeRunnerOptions {
 
 type OtherChange = Exclude<AdminChange, DesiredMembership | SiteChange>;
 
+/**
+ * Invariant: queued changes run one at a time. Only a lift, or a change while writes are stalled, bypasses the queue.
+ */
 export class ChangeRunner {
   readonly #options: ChangeRunnerOptions;
   /** Changes are serialised, so each sees the result of the one before. */

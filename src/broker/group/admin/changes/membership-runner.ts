@@ -226,7 +226,8 @@ export class MembershipRunner {
     if (hasFailed(checks)) return this.#refuse(undertaking, plan, checks);
     const course = courseOf(change, view);
     const leavers = view.members.filter(({ nodeId }) => course.leavers.includes(nodeId));
-    // The lock has taken them out of the routes. One that is sick, or does not confirm that, is not waited for.
+    // Taking the lock has removed the leaving nodes from the routes. Wait for their clients, unless a node is unhealthy
+    // or does not confirm that.
     for (const { nodeId } of leavers.filter((one) => isWell(one) && one.health !== null)) {
       const departure = await observer.departureOf(nodeId);
       if (departure?.state !== 'leaving') continue;

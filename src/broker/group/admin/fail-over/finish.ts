@@ -9,6 +9,7 @@ import type { GroupContext } from '../../core/context.ts';
 import { Rejoin } from '../../recovery/rejoin/rejoin.ts';
 import { checkTexts } from './survivor.ts';
 
+/** Invariant: the finish runs once per term, and again only after a failure. */
 export class FailOverFinish {
   readonly #context: GroupContext;
   /** The comparison can outlast a call, so a repeated call waits for the same one. */
@@ -43,7 +44,10 @@ export class FailOverFinish {
     return { kind: 'failOverFinished', incarnation, leader, voters, kept, findings };
   }
 
-  /** `mq-raft resume` rejoins too, and records nothing. A trail that no longer reaches back to the fork cannot tell. */
+  /**
+   * Whether the audit trail provably lacks this failover, as after `mq-raft resume`, which rejoins without a record. A
+   * trail that no longer reaches back to the fork proves nothing.
+   */
   #lacksRecord(request: FailOverFinishRequest, { lastIndex }: Kept): boolean {
     const trail = this.#trail();
     const isWhole =

@@ -86,7 +86,10 @@ export function membershipChecks(
   return [...checks, ...buildingChecks(course, view)];
 }
 
-/** Such a producer is connected to every node of its route, so the others name it even if the leaver is dead. */
+/**
+ * Warns of producers that never refresh their routes. They connect to every node of a route, so the other nodes report
+ * them even if the leaving node is dead.
+ */
 function keptRoutesChecks({ leavers }: Course, view: GroupView): readonly Check[] {
   const lists = view.members.flatMap(({ health }) => health?.departure.routeKeepers ?? []);
   const clientIds = [...new Set(lists.flatMap((each) => each.clientIds))].join(', ');

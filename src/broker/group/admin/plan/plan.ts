@@ -77,7 +77,8 @@ export function nextStepOf({ steps }: Plan): PlanStep | null {
 
 /** Covers what is decided, not what is observed: sizes, liveness and leadership change from second to second. */
 function hashOf(action: string, { configIndex }: GroupView, steps: readonly PlanStep[]): string {
-  // A leader that drains itself may step down before it answers. The request then reaches the next leader with that step done.
+  // Leave out finished steps and the leadership transfer. A leader that drains itself may step down before it answers,
+  // and the next leader must compute the same hash.
   const left = steps.filter(
     ({ kind, status }) => kind === 'drain' || (status !== 'done' && kind !== 'handOver'),
   );

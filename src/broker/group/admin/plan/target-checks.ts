@@ -12,7 +12,10 @@ import { canLead, type GroupView, isUnderRepair, type MemberView } from '../view
 import { check, checkOf, silenceOf, withRemedy } from './check-builder.ts';
 import type { Course } from './desired-membership.ts';
 
-/** Replacing a dead voter with any copy of the log helps at once. A working voter stays until its successor can serve too. */
+/**
+ * Whether the new voter must build its derived state before it is promoted. Any copy of the log is better than a dead
+ * voter, but a working voter stays until its successor can serve.
+ */
 export function mustBuildFirst({ leavers, demoted }: Course, view: GroupView): boolean {
   const isGoing = (nodeId: NodeId) => leavers.includes(nodeId) || demoted.includes(nodeId);
   return view.members.some((member) => isGoing(member.nodeId) && canLead(member));

@@ -33,6 +33,7 @@ export interface CertificateReconcilerOptions {
   readonly mayRun: (brokerGroup: string) => Promise<boolean>;
 }
 
+/** Invariant: each run rebuilds `#goneAtMs`, so the grace period starts over for a node that has returned. */
 export class CertificateReconciler implements RepeatedTask {
   readonly #options: CertificateReconcilerOptions;
   /** Since when each node has been gone, as far as this process knows. */

@@ -21,6 +21,7 @@ export interface ClockReconcilerOptions extends SurveyOptions {
   readonly onClockOff: (aheadMs: number) => void;
 }
 
+/** Invariant: at most one comparison is in flight, and only one that a majority has answered reaches `LeaderTime`. */
 export class ClockReconciler {
   readonly #options: ClockReconcilerOptions;
   #timer: Timer | null = null;
@@ -66,7 +67,9 @@ export class ClockReconciler {
     if (isOff || (isDue && !this.#isUndisputed())) this.#compare();
   }
 
-  /** A leader must agree with all its peers. A follower need only agree with the time that it would have to continue. */
+  /**
+   * A leader must agree with all its peers. A follower need only agree with the leader, whose time it would continue.
+   */
   #isUndisputed(): boolean {
     const { replica, time } = this.#options;
     const status = replica.status();

@@ -25,6 +25,9 @@ interface Able {
   readonly sinceMs: number;
 }
 
+/**
+ * Invariant: `#able` restarts when the supported level or the leadership changes, so a raise follows an unbroken wait.
+ */
 export class FeatureReconciler {
   readonly #options: FeatureReconcilerOptions;
   readonly #timer: LeaderTimer;

@@ -23,6 +23,7 @@ export interface LeaderZoneReconcilerOptions {
   readonly log: AdminLog;
 }
 
+/** Invariant: `#fitSinceMs` has only voters that were fit at every check since that time, under this leader. */
 export class LeaderZoneReconciler {
   readonly #options: LeaderZoneReconcilerOptions;
   readonly #timer: LeaderTimer;

@@ -107,7 +107,7 @@ export class Migration {
 
   /** null: this node may stay. */
   async #olderAmong(running: readonly NodeHealth[]): Promise<OlderMember | null> {
-    // A leader of the release before may stay below the served level for ever, unless its group is new.
+    // A leader of the previous release may never raise the feature level, unless its group is new.
     const isHolding = ({ featureLevelMax, state }: NodeHealth) =>
       featureLevelMax === SERVED_LEVEL_MIN && state === 'leading' && !this.#isNew;
     const older =
@@ -124,7 +124,7 @@ export class Migration {
     const { finalLevel, replica, time } = this.#options;
     const { membership: logged, peers } = replica.status();
     const { membership, index: configIndex } = logged;
-    // A founder that runs may be of the release before, which the final level would end.
+    // Wait for the version of every running founder. One of the previous release would be stopped by the final level.
     const hasTold = (peer: NodeId) => running.some(({ nodeId }) => nodeId === peer);
     if (this.#isNew && peers.some(({ connected, nodeId }) => connected && !hasTold(nodeId))) return;
     const supported = Math.min(...running.map(({ featureLevelMax }) => featureLevelMax));

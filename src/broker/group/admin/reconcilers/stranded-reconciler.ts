@@ -56,7 +56,10 @@ async function look({ replica, observer, proposer }: StrandedReconcilerOptions):
   }
 }
 
-/** A node that still leads after the answer has every entry that the member had applied. */
+/**
+ * Whether this log lacks an entry that the member has applied. The read barrier proves that this node still leads, and
+ * so should have every such entry.
+ */
 async function lacksApplied(replica: Replica, health: NodeHealth): Promise<boolean> {
   if (incarnationOf(health.term) !== incarnationOf(replica.term())) return false;
   const barrier = await replica.readBarrier();

@@ -7,6 +7,7 @@ import type { GroupContext, LeaderTask } from '../../core/context.ts';
 import { runInBackground } from '../../core/leader/background.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
 
+/** Invariant: the settings are proposed at most once per leadership, and only by a founder. */
 export class InitialSettings implements LeaderTask {
   readonly #context: GroupContext;
   #isDue = false;

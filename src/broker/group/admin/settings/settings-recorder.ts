@@ -20,6 +20,10 @@ export interface SettingsRecorderOptions {
   readonly settings: Pick<Settings, 'unrecorded' | 'gathered'>;
 }
 
+/**
+ * Invariant: values are recorded only after every member has answered, or `memberWaitMs` has passed since one was first
+ * missed.
+ */
 export class SettingsRecorder implements RepeatedTask {
   readonly #options: SettingsRecorderOptions;
   /** Monotonic time at which this process first missed a member. */

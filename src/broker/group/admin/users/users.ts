@@ -206,8 +206,8 @@ export class Users {
     }
     const { sealKeys, sealedSecret } = this.#seal(user, secret);
     const isSame = before !== null && openSecret(sealKeys, user, before.sealedSecret) === secret;
-    // Each broker group passes a creation on. A new seal would deny the callers that have just proved the secret.
-    // A rotation always seals anew, because that revokes the user's tokens.
+    // Each broker group forwards the creation, so keep the existing seal: a new one would reject callers that have just
+    // proved the secret. A rotation always seals again, because that revokes the user's tokens.
     if (isSame && change.mayCreate && !keepOldMs)
       return [{ kind: 'userSecretPut', user, sealedSecret: before.sealedSecret }];
     if (before === null || !keepOldMs) return [{ kind: 'userSecretPut', user, sealedSecret }];
@@ -300,7 +300,7 @@ function describeRule(rule: AccessRule): AccessRuleDescription {
   const { pattern, isDenied } = rule;
   const resource = RESOURCE_KINDS.find((kind) => RESOURCE_NUMBERS[kind] === rule.resource);
   return {
-    // Nothing else is put into the log.
+    // The fallback is never used: the log has only known resources.
     resource: resource ?? 'cluster',
     pattern,
     isDenied,

@@ -15,6 +15,7 @@ interface Sample {
   readonly copiedBytes: number;
 }
 
+/** Invariant: each member has at most `CATCHUP_SAMPLES_MAX` samples, oldest first. */
 export class CatchupMeter {
   readonly #clock: Clock;
   readonly #samples = new Map<NodeId, Sample[]>();

@@ -17,6 +17,7 @@ import { type Answers, type SurveyOptions, surveyMembers } from './survey.ts';
 /** The departure that is assumed for a live node that did not answer in time. */
 const NOT_HEARD: Departure = { state: 'serving', userCount: 0 };
 
+/** Invariant: `#reported` has each member's last reported location, and keeps it while the member is silent. */
 export class GroupObserver {
   readonly #replica: Replica;
   readonly #clock: Clock;
