@@ -26,7 +26,7 @@ export function classicListing(state: State, groupId: string, topics: readonly T
       const { queueCount, permission } = config;
       return isUsed(state, config) ? { queueCount, permission: permission & ~WRITE_BIT } : UNLISTED;
     }
-    // A retired group goes on listing, so that the topic has a route until its successor has registered.
+    // A retired broker group keeps listing the topic, so that it has a route until the successor has registered.
     if (!answersTo.has(home))
       answersTo.set(home, [home, ...state.successorsOf(home)].includes(groupId));
     if (answersTo.get(home) === true) {

@@ -318,7 +318,10 @@ export class ClusterGateway implements Gateway {
     );
   }
 
-  /** A node that is behind has not heard of a new broker group. If it called the handle invalid, the client would give up. */
+  /**
+   * A node that is behind may not know a new broker group yet. If it reported the handle as invalid, the client would
+   * give up.
+   */
   async #learnIssuer(): Promise<void> {
     this.#issuerLookup ??= this.#options.others.refresh().finally(() => {
       this.#issuerLookup = null;

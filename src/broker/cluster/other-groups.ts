@@ -146,7 +146,6 @@ export class OtherGroups {
     return Promise.all(routes);
   }
 
-  /** Drops the topic's cached routes. */
   forget(topic: string): void {
     for (const group of this.names) this.#routes.delete(keyOf(group, topic));
   }

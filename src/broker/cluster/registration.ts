@@ -189,6 +189,8 @@ function conflictOf(links: readonly Link[]): NameConflict | undefined {
 /**
  * Numbers that also rise across restarts of the process, as far as the wall clock allows. Where it does not, the name
  * server's answer tells how far to skip.
+ *
+ * Invariant: `next` is greater than every earlier result, and than every number passed to `skipTo`.
  */
 class Sequence {
   #last: number;
@@ -206,7 +208,11 @@ class Sequence {
   }
 }
 
-/** Registration with one name server. */
+/**
+ * Registration with one name server.
+ *
+ * Invariant: at most one call is in flight. A change during that call causes another registration after it.
+ */
 class Link {
   /** The standing is sent to the name server, which forgets it at a restart. */
   standing: Standing = 'new';

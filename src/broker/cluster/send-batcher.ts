@@ -222,7 +222,10 @@ export class SendBatcher {
     return target.brokerGroup !== null && target.brokerGroup !== this.#options.groupId;
   }
 
-  /** Waits for the calls that were made while the topic was spread: their sends may come back. */
+  /**
+   * Moves the waiting sends to per-queue lanes, but only after the calls from when the topic was spread have ended:
+   * their sends may come back.
+   */
   #moveToQueues(topic: string, layout: TopicLayout): void {
     const lanes = this.#lanes.spreadOf(topic);
     if (lanes.some(({ openCount }) => openCount > 0)) return;

@@ -27,7 +27,9 @@ export const LEADER_SHARES = {
   /** Each holds its request and, with an SQL filter, its results: `foundMax` twice, about 0.7 MB. */
   polls: { what: 'waiting polls', userMax: 10_000 },
   pulls: { what: 'waiting pulls', userMax: 10_000 },
-  /** In one period of the sweep, which removes the silent ones. The topic stands for the user, whom the request does not name. */
+  /**
+   * Per period of the sweep that removes silent consumers. The request names no user, so the topic is limited like one.
+   */
   liteArrivals: { what: 'new lite consumers in a minute', userMax: 20_000 },
   /** In one topic, where the consumer group stands for the user. RocketMQ has this limit for all together. */
   liteSubscriptions: { what: 'lite subscriptions in a topic', userMax: 100_000 },
@@ -41,7 +43,7 @@ export const LEADER_SHARES = {
 export const STOPPED = {
   /** How long it still waits for a match, so that a run of unwanted messages costs one more request, not one each. */
   waitMsMax: 1_000,
-  /** A poll ends at once if more messages follow in the queue. */
+  /** A stopped poll ends at once if more than this many messages follow in the queue. */
   lookAheadMax: 64,
   /** Push consumers whose last answer a node remembers. One that is forgotten needs one more poll. */
   loopsMax: 10_000,
@@ -89,7 +91,7 @@ export const AUTO_RENEW = {
 export const SUSPECTS = {
   /** Suspects of two crashes that a consumer holds of one topic. Enough for the 20 threads of an official push consumer. */
   heldAfterTwoMax: 64,
-  /** The same limit after three crashes. After a fourth crash, this many suspects are tried one by one. */
+  /** The same limit after three crashes. After a fourth crash, these suspects are tried one by one. */
   heldAfterThreeMax: 16,
   /**
    * The longest that a consumer gets no other messages: while it finishes none of its earlier work, and then during

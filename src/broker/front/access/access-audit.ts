@@ -1,4 +1,4 @@
-/** Decides which requests enter the audit trail, and thins out repeated refusals, bulk reads and polls. */
+/** Decides which requests enter the audit trail, and rate-limits repeated refusals, bulk reads and polls. */
 
 import type { Clock } from '../../../io/clock.ts';
 import type { Worded } from '../../../protocol/failures/reasons.ts';

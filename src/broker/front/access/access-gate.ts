@@ -332,7 +332,8 @@ export class AccessGate {
 
   /** Authorizes backups and verification. @throws BrokerError unauthenticated, forbidden */
   requireBulkRead(principal: Principal, request: Named): void {
-    // Where nodes have no identity, replication comes here too, and must not depend on itself.
+    // Where nodes have no identity, replication passes this check too, so the check must not require a replicated copy
+    // that is current.
     this.require(principal, 'operator', request, this.mode === 'enforce' ? 'read' : 'diagnosis');
     if (principal.kind === 'user') this.audit.recordBulkRead(principal, request);
   }

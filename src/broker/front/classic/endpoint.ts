@@ -105,7 +105,7 @@ export async function startRemotingEndpoint(
       if (acceptor === null) admit(socket);
       else acceptor.receive(socket);
     });
-    // With room for those that the acceptor has not admitted yet.
+    // Leave room for connections that the acceptor has not admitted yet.
     server.maxConnections = 2 * portMaxOf(connectionBoundOf(options)) + REFUSED_MAX;
     await listening(server, at);
     // Accepting one connection failed; the server keeps listening.
@@ -200,6 +200,10 @@ async function serveSecond(
 /** Connections over the limit that are kept open to receive a refusal; further ones are closed at once. */
 const REFUSED_MAX = 100;
 
+/**
+ * Invariant: `#open` has the connections that are served. At most `REFUSED_MAX` others stay open to be refused on
+ * admission.
+ */
 class Clients {
   readonly #environment: Environment;
   readonly #connections: Shares;

@@ -126,7 +126,10 @@ function messagesIn(
 /** Properties of a received message. They are dropped when it is sent on, and differ for each hop or delivery. */
 const MARKS_OF_DELIVERY = [MESSAGE_PROPERTY.sender, 'CONSUME_START_TIME', 'MAX_OFFSET', 'POP_CK'];
 
-/** What a retry shares with its first attempt besides the message: the rest of its batch, or the delivery that it passes on. */
+/**
+ * What a retry shares with its first attempt besides the message: the rest of its batch, or the delivery that it
+ * forwards.
+ */
 function occasionOf({ properties }: SendHeader, messages: readonly OutgoingMessage[]): string {
   if (messages.length > 1) return occasionOfBatch(messages.map((each) => each.messageId).join());
   if (!MARKS_OF_DELIVERY.some((name) => properties.includes(name))) return '';

@@ -36,7 +36,7 @@ export class WaitingSends {
   readonly producer: Producer;
   readonly #environment: Pick<Environment, 'admission' | 'clock'>;
   readonly #line: SendLine;
-  /** Those of this turn, which leave in one write. */
+  /** The refusals of this turn, which are sent in one write. */
   #refused: WaitingFrame[] = [];
 
   constructor(environment: Pick<Environment, 'admission' | 'clock'>, producer: Producer) {

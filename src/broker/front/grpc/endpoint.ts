@@ -165,7 +165,6 @@ export function environmentOf(
   };
 }
 
-/** The handler of each method. */
 export function implementation(environment: Environment) {
   const e = environment;
   const unaryCalls = {

@@ -29,7 +29,7 @@ export const CLIENT_SWEEP_MS = 10_000;
 /** Clients whose activity a node tracks only to list or count them. */
 export const LISTED_CLIENTS_MAX = 50_000;
 export const CLIENT_SHARES = {
-  /** The transport bounds the others, through their streams. */
+  /** Clients with a stream are bounded by the transport's limit on streams. */
   streamless: { what: 'client ids without a Telemetry stream', userMax: 50_000 },
   /** Estimated memory: about 60 topics for each of 50,000 clients. A connection carries up to 10,000. */
   settings: { what: 'bytes of client settings', connectionMax: 256 * MIB, userMax: 512 * MIB },

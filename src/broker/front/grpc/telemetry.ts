@@ -142,7 +142,7 @@ class TelemetryStream implements ClientStream {
     if (!access.allows(this.#principal, [onTopic(topic, 'pub')], TELEMETRY)) return false;
     const { clientId, software } = this.#caller;
     const { body, systemProperties } = transaction.message;
-    // Its checker would decide by wrong bytes. Another producer may be able to read them.
+    // The producer's checker would decide on compressed bytes. Another producer may be able to read the body.
     if (systemProperties?.bodyEncoding === ENCODING.gzip && !expandsItself(software, body))
       return false;
     if (isTooLargeFor(software, transaction.message)) {
@@ -151,7 +151,7 @@ class TelemetryStream implements ClientStream {
         fields,
         'The producer cannot read the check of a transaction, which will be parked',
       );
-      // It counts as an unanswered check. Sending it would break the stream, and lose the other checks.
+      // Count it as an unanswered check. Sending it would break the stream, and lose the other checks.
       return true;
     }
     return this.#tell({ status: OK, recoverOrphanedTransactionCommand: transaction });

@@ -27,7 +27,7 @@ import {
   type UnaryResponse,
 } from './unary.ts';
 
-/** It has no gateway: the node's own would skip authorization. */
+/** Omits the gateway, because the node's own gateway would skip authorization. */
 type Surroundings = Omit<Environment, 'gateway'>;
 
 /** Translates one RPC, whose name is `kind`. */

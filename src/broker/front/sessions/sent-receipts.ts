@@ -24,7 +24,11 @@ interface Unanswered {
   readonly toldCount: number;
 }
 
-/** The keys of sent receipts. Each send adds one, and few are ever read. */
+/**
+ * The keys of sent receipts. Each send adds one, and few are ever read.
+ *
+ * Invariant: the first `length` offsets lie between `offsetMin` and `offsetMax`.
+ */
 class Chunk {
   readonly offsets = new Float64Array(CHUNK_LENGTH);
   length = 0;

@@ -80,11 +80,17 @@ export const REQUIREMENT_POLL_MS = 500;
 export const LOCATION_POLL_MS = 1_000;
 
 export const CERTIFICATES = {
-  /** As often as nodes read their files. */
+  /** The same interval at which nodes reread their certificate files. */
   pollMs: 10_000,
-  /** While a member is not recorded. If it left before that, its certificate would stay valid. */
+  /**
+   * The interval while a member is unrecorded. If the member left before it was recorded, its certificate would stay
+   * valid.
+   */
   newcomerPollMs: 1_000,
-  /** A node that has left passes requests on until its clients have renewed their routes. */
+  /**
+   * A node that has left keeps forwarding requests until its clients have renewed their routes, so its certificate
+   * stays valid this long.
+   */
   graceMs: 30_000,
   callMs: 5_000,
 } as const;
@@ -92,7 +98,10 @@ export const CERTIFICATES = {
 /** Recording the settings of a cluster that has kept them in files. */
 export const SETTINGS_RECORDING = {
   pollMs: 10_000,
-  /** The nodes of an upgrade start one after another. The file of one that stays down is left out. */
+  /**
+   * How long to wait for the nodes of an upgrade, which start one after another. The file of a node that stays down is
+   * ignored.
+   */
   memberWaitMs: 600_000,
   callMs: 5_000,
 } as const;

@@ -182,7 +182,7 @@ export class LocalMembers {
     if (groups.length > 0) this.#reportIn(LIMITS.reportPeriodMs);
     const deadlineAtMonotonicMs = clock.monotonicMs() + LIMITS.callMs;
     const context = { deadlineAtMonotonicMs, signal: this.#closing.signal };
-    // If the report is lost, the leader learns of that from their silence.
+    // If the report is lost, the leader learns of these departures from the members' silence.
     const left = this.#leftGroups.size > 0 && { leftGroups: [...this.#leftGroups] };
     this.#leftGroups.clear();
     try {

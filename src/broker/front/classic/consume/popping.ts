@@ -97,7 +97,10 @@ export const popMessages: Handler = async ({ fields }, peer, environment) => {
   return { code: CODE.popNotFound };
 };
 
-/** If the report is lost, the leader learns of the death from the client's silence. */
+/**
+ * Reports the close of the connection to the leader. If the report is lost, the leader learns of the death from the
+ * client's silence.
+ */
 function watchConnection(
   { principal, signal }: Peer,
   { clock, nodeGateway }: Environment,

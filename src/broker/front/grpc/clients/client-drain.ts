@@ -46,7 +46,8 @@ export interface ClientDrainOptions {
 }
 
 /**
- * Invariant: a client's send is refused at most once per departure, unless the client was evicted from `#activities`.
+ * Invariant: a drain refuses at most one send per client and departure, unless the client was evicted from
+ * `#activities`.
  */
 export class ClientDrain {
   readonly #options: ClientDrainOptions;

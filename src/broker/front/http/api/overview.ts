@@ -83,7 +83,7 @@ export async function checksOf(sources: PageSources, seen: Seen): Promise<Checks
 }
 
 export async function totalsOf({ groups }: ClusterStatus, lists: Lists): Promise<Totals> {
-  // Without a leader anywhere, lists would wait for one.
+  // Without a leader in any broker group, the lists would block until there is one.
   if (groups.every(({ leader }) => leader === null)) return { messaging: null, silent: [] };
   const counts = groups.flatMap((brokerGroup) => leaderOf(brokerGroup)?.transactions ?? []);
   const openCount = sumOf(counts, (each) => each.openCount);

@@ -51,7 +51,7 @@ export class Visitors {
     this.#sources = sources;
     this.#access = access;
     this.#sessions = new Sessions(sources.clock, `${clusterId}.${groupId}.${nodeId}`);
-    // A browser may send nothing between the disabling of its user and the enabling.
+    // End sessions at once: a browser may send no request between the disabling of its user and a later enabling.
     access.onUsersChanged(() =>
       this.#sessions.endUnless((user) => access.objectionTo(user, 'anyUser') === null),
     );

@@ -39,7 +39,7 @@ export function checksOf(
   plan: Plan,
   operationId: string,
 ): readonly Check[] {
-  // A lift waits for nothing: whatever is under way may be waiting for it.
+  // A lift waits for no other change, because that change may be waiting for the lift.
   if (change.kind === 'lift') return unmovedChecks(view, options, plan);
   const common = change.kind === 'unlock' ? [] : commonChecks(view, options, plan, operationId);
   if (isDesiredMembership(change)) return [...common, ...membershipChecks(change, view, options)];

@@ -52,7 +52,7 @@ export class ClockReconciler {
     const { clock, time } = this.#options;
     this.#compare();
     if (time.isKnown) return;
-    // A group that serves by an unconfirmed clock is better than one that does not serve.
+    // Serving with an unconfirmed clock is better than not serving.
     this.#giveUpTimer ??= clock.setTimer(CLOCKS.firstComparisonMsMax, () => time.stopWaiting());
   }
 

@@ -99,7 +99,7 @@ export async function countAtChange<T>(
 ): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     const { rewindCount } = totals;
-    // Their own callers handle a failure.
+    // The proposals' own callers handle their failures.
     await Promise.allSettled(rewinds);
     const counted = await count();
     if (totals.rewindCount === rewindCount || attempt === COUNT_ATTEMPTS_MAX) return counted;

@@ -41,10 +41,7 @@ interface Use extends Filter {
   presumedUntilMs: number;
 }
 
-/**
- * Invariant: `#uses` has at most `filtersMax` filters, least recently used first. A member polls with at most one of
- * them.
- */
+/** Invariant: `#uses` has at most `filtersMax` filters, least recently used first. */
 export class FilterWatch {
   readonly group: string;
   readonly topic: string;

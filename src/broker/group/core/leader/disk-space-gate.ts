@@ -12,8 +12,8 @@ import type { BrokerError, RoomReport } from '../../../common/broker-api.ts';
 const COPIES = { reserveShare: 0.5, sizeBytesMin: 8 * MIB } as const;
 
 /**
- * Invariant: `#copiedBytes` returns to 0 whenever a check finds room, so each period with a full disk has its own
- * budget.
+ * Invariant: `#copiedBytes` returns to 0 whenever a check finds room, so the budget starts over when the disk fills
+ * again.
  */
 export class DiskSpaceGate {
   readonly #room: () => RoomReport | null;

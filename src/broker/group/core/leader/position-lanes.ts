@@ -44,7 +44,7 @@ export class PositionLanes {
       let decision = decide();
       const earlier = this.#open.get(key);
       if (earlier !== undefined && !mayOverlap(decision, earlier)) {
-        // Their own callers report a failure.
+        // The proposals' own callers report their failures.
         await Promise.allSettled(earlier.proposals);
         decision = decide();
       }

@@ -65,7 +65,7 @@ function isRewind(command: Command): boolean {
 export class Proposer {
   /** The proposals with a rewind that are not applied yet. Retention cannot see those in the state. */
   readonly rewinds: Set<Promise<unknown>>;
-  /** How many of those there have been. */
+  /** The total number of proposals with a rewind so far. */
   readonly totals: { rewindCount: number };
   readonly #replica: Replica;
 

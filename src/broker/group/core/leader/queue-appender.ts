@@ -96,7 +96,7 @@ interface QueueTail {
   readonly term: Term;
   /** The jobs in those proposals. */
   jobCount: number;
-  /** Those of them that the replica has taken, in order. */
+  /** The jobs that the replica has accepted, in order. */
   readonly queued: Placed[];
   nextOffset: QueueOffset;
   storeTimestampMs: number;

@@ -102,7 +102,7 @@ export class RecordBatch {
     return { records: this.#records.used, messageRecordAt: this.#messageRecordAt };
   }
 
-  /** Call it when the proposal has its outcome. The entry is a copy. */
+  /** Call when the proposal has its outcome. The buffer can then be reused, because the log entry is a copy. */
   end(): void {
     this.#isEnded = true;
     this.#records.end();

@@ -14,7 +14,10 @@ export function isLastAdministrator(state: DerivedState, user: string): boolean 
   return first?.user === user && second === undefined;
 }
 
-/** One lock orders all changes that take a super user away, so that two cannot take away each other. @throws BrokerError */
+/**
+ * One lock serialises all changes that remove a super user, so that two concurrent changes cannot remove the last two.
+ * @throws BrokerError
+ */
 export function keepingSuperUser<T>(
   { locks, state }: { readonly locks: MessageLocks; readonly state: DerivedState },
   user: string,

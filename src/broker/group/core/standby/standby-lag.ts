@@ -36,7 +36,7 @@ export class StandbyLag {
   #timer: Timer | null = null;
   #markedAtMs = Number.NEGATIVE_INFINITY;
   #isMarking = false;
-  /** Set while a new leader waits for its standbys to say where they are. */
+  /** Set while a new leader waits for its standbys to report their positions. */
   #firstWordUntilMs: number | null = null;
   #nextPoll: Promise<void> | null = null;
   #onLook = (): void => {};

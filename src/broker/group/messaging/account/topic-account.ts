@@ -187,7 +187,7 @@ function groupAccountOf(
   return { group, counts, opening: first, balanced, notes };
 }
 
-/** A group that had not begun was owed nothing. */
+/** A consumer group without an account had not started reading, and was owed nothing. */
 function countsOf({ account: { stored } }: Part, account: GroupAccountRow | null): GroupCounts {
   return account === null ? groupCountsOf(0, EMPTY_ACCOUNT) : groupCountsOf(stored, account);
 }

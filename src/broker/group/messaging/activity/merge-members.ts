@@ -29,7 +29,7 @@ export function mergeMembers({ sessions, pollers, inFlightCounts }: MemberViews)
   }
   const queues = queuesByOwner(sessions);
   const clientIds = new Set([...connected.keys(), ...inFlightCounts.keys()]);
-  // Replayed and handed-over messages are in flight without a client.
+  // Replayed and handed-over messages are in flight under the empty client id, which is no member.
   clientIds.delete('');
   return [...clientIds].sort().map((clientId) => ({
     ...(connected.get(clientId) ?? withoutSession(clientId)),

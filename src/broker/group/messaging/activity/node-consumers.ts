@@ -1,7 +1,7 @@
 /** Asks every reachable node of the broker group, and this one, for its connected consumers. */
 import type { GroupContext } from '../../core/context.ts';
 
-/** @param group null: only the client ids, for all consumer groups */
+/** @param group null asks only for the client ids, of all consumer groups */
 export async function askAllNodes(
   context: Pick<GroupContext, 'nodes' | 'askFront'>,
   group: string | null,

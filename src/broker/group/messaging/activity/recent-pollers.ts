@@ -5,7 +5,7 @@ import type { Poller } from './merge-members.ts';
 
 /** A busy consumer spends most of its time between two polls. */
 const PAUSE_MS_MAX = 3_000;
-/** Beyond this a consumer is listed only through its session or its deliveries. */
+/** Consumers beyond this count are listed only through their sessions or deliveries. */
 const POLLERS_MAX = 50_000;
 
 interface Entry {

@@ -42,7 +42,7 @@ class Largest {
 
 type Figure = Readonly<Partial<Record<'topic' | 'group', Largest>>>;
 
-/** Where the node stood at the end of a period. */
+/** The node's term and role at the end of a sampling period. */
 interface Standing {
   readonly term: number;
   /** `apart`: the node knows no leader, or is being rebuilt. */
@@ -148,7 +148,7 @@ export class TrafficHistory {
     return this.#samples.flatMap(({ atMs, before, after, stored, delivered, lag }) => {
       if (after.role === 'apart') return [];
       const lengthMs = after.monotonicMs - before.monotonicMs;
-      // After an election or an absence, a node applies messages of earlier periods.
+      // After an election or an absence, a node applies messages of earlier periods, so its rates would be wrong.
       const isSteady = before.term === after.term && before.role === after.role && lengthMs > 0;
       const isLeaders = isSteady && after.role === 'leader';
       const rateOf = (count: number | null) =>

@@ -88,7 +88,7 @@ export class Bundles implements BundleCommits {
     await this.#arrivals.of({ queues: queuesOf(parts.jobs), hopCount: 0 }, call);
   }
 
-  /** Waits for the parts of an earlier bundle whose topics are not known. */
+  /** Waits for the parts of an earlier bundle. Its topics are unknown, so this covers all outbound holds. */
   allArrived(call: ServeContext): Promise<void> {
     const topics = this.#options.state.holds.topicsDue(HOLD_KIND.outbound, ANY_QUEUE);
     return this.#arrivals.of({ queues: allQueuesOf(topics), hopCount: 0 }, call);

@@ -35,7 +35,7 @@ interface Origin {
 }
 
 export class Parts {
-  /** What `take` has returned. */
+  /** The jobs that `take` has returned. */
   jobs: readonly JoinedJob[] = [];
   readonly #options: PartsOptions;
   readonly #messages: readonly OutgoingMessage[];

@@ -167,7 +167,7 @@ export class DeadLetters {
     return batch.outcomes;
   }
 
-  /** @returns the outcome once the batch is committed; null if the commit decides it */
+  /** @returns the outcome, valid once the batch is committed; null if the commit decides the outcome */
   async #replay(
     topic: string,
     offset: QueueOffset,
@@ -255,7 +255,7 @@ export class DeadLetters {
     const isUnnamed =
       original === null && (namesNone || hasOutlivedOriginal(this.#context, letter.message));
     const copy = replayedOf(letter.message, topic, original ?? (isUnnamed ? null : GONE_ORIGINAL));
-    // A member may send its own copy to any broker group, even one in which nobody pulls the topic.
+    // A consumer may send its own copy to any broker group, even to one in which nobody pulls the topic.
     const isForPulls = isPulled(topic) || (isUnnamed && isPulled(retryTopicOf(group)));
     if (isForPulls && !holds(replica.state, letter)) {
       await this.#sendAgain(copy, group, run);

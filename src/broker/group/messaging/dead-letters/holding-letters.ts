@@ -81,7 +81,7 @@ export async function describeHolds(
   return rows.length === 0 ? {} : { holdCount: rows.length, holds: found };
 }
 
-/** @returns null if no list of the consumer group's dead letters has it any more */
+/** @returns null if the dead letter is no longer in the consumer group's dead-letter topic */
 function letterOf(state: DerivedState, { group, letterOffset, letterTopicNumber }: HoldRow) {
   const topic = deadLetterTopicOf(state.group(group) ?? { group, deadLetterTopic: null });
   const queueOffset = QueueOffset(letterOffset);

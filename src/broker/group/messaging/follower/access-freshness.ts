@@ -22,7 +22,7 @@ import {
 } from './leader-contact.ts';
 
 const NEVER_MS = Number.NEGATIVE_INFINITY;
-/** Stands for "never" on the wire. */
+/** On the wire, this age means "never". */
 const AGE_MS_MAX = 2 ** 48;
 
 /** Covers about 30 s of retries. */
@@ -59,7 +59,7 @@ export class AccessFreshness implements Freshness {
   #staleNodeIds: readonly NodeId[] = [];
   /** null: not computed since the last change. */
   #digest: string | null = null;
-  /** The copy equalled the leader's after this time, and has not changed since. */
+  /** The copy matched the leader's at some point after this time, and has not changed since. */
   #matchedAtMs = NEVER_MS;
   /**
    * Set when the rules change while this node is behind: the time of the last proof of freshness. Until a newer proof,
@@ -242,7 +242,7 @@ export class AccessFreshness implements Freshness {
   #onChange(): void {
     const { confirmedAtMs, hasKnownLeader, levelAtMs } = this.contact;
     const behindMs = this.#context.clock.monotonicMs() - Math.max(confirmedAtMs, levelAtMs);
-    // Before it has known a leader, a node only applies its own log.
+    // A node that has not met a leader yet only replays its own log, so it does not count as behind.
     if (hasKnownLeader && behindMs >= FRESHNESS.staleMsMax) this.#stageAfterMs = this.#provedAtMs;
     this.#digest = null;
     this.#matchedAtMs = NEVER_MS;

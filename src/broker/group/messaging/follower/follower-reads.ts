@@ -68,7 +68,7 @@ export class FollowerReads {
       counters.followerReads[isAlone ? 'unconfirmed' : 'confirmed']++;
       return answer;
     } catch (error) {
-      // The leader has its own copy of a damaged record.
+      // The leader has its own copy of a damaged record, so let it answer.
       if (error instanceof BrokerError || error instanceof CorruptionError) return null;
       throw error;
     }

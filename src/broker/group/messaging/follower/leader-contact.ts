@@ -46,7 +46,7 @@ const UNREACHED_MAX = 64;
 export class LeaderContact {
   /** The state has everything that was acknowledged before this time. */
   confirmedAtMs = Number.NEGATIVE_INFINITY;
-  /** At this time the state equalled that of a leader that had no majority to confirm it. */
+  /** The last time at which the state matched that of a leader which no majority had confirmed. */
   levelAtMs = Number.NEGATIVE_INFINITY;
   questionCount = 0;
   /** The last question whose position is applied. */
@@ -68,7 +68,7 @@ export class LeaderContact {
   /** null: a leader is known. */
   #leaderlessFromMs: number | null = null;
   #timer: Timer | null = null;
-  /** The timer has no delay. */
+  /** The pending timer has a delay of 0. */
   #isDue = false;
   #isClosed = false;
 
@@ -164,7 +164,7 @@ export class LeaderContact {
     for (const wake of this.#catchingUp.keys()) wake();
   }
 
-  /** A report that gets no answer is not repeated: it may have been counted. */
+  /** A report without an answer is not repeated, because the leader may already have counted it. */
   async #position(question: Question): Promise<Target | null> {
     const { clock, counters, replica } = this.#context;
     if (replica.leader() === null) return null;

@@ -33,7 +33,7 @@ export class Arrivals {
   }
 
   /**
-   * Holds that are made later do not count.
+   * Waits only for holds that exist at the call.
    * @param also another broker group that may have such holds
    * @throws BrokerError timeout; LeadershipLost
    */

@@ -12,7 +12,7 @@ import type { GroupContext } from '../../core/context.ts';
 
 export interface DueTimesOptions {
   readonly kind: HoldKind;
-  /** Nothing is due while the group has this pause. */
+  /** Nothing is due while this pause is in force in the broker group. */
   readonly pause: Pause;
   /** Called repeatedly until nothing is due, with a pause after a failure. */
   readonly work: () => Promise<'done' | 'failed'>;

@@ -77,7 +77,7 @@ export class HoldCarrier {
     const hold = state.holds.get(topic, holdId);
     if (hold === null) return [];
     const bytes = (await log.readRecord(hold.physicalOffset, hold.sizeBytes)).slice();
-    // The copy gets a new store time, or the next round would rewrite it again.
+    // The copy gets a new store time. Otherwise the next retention pass would rewrite it again.
     writeStoreTimestamp(bytes, this.#context.time.nowMs());
     return [commandRecord({ kind: 'holdMove', topic, holdId }), { kind: 'message', bytes }];
   }

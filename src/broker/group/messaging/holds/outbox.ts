@@ -1,7 +1,7 @@
 /**
- * Passes outbound holds (store/state/features/holds/outbound.ts) to the broker group that each names, oldest first for
- * each queue. That group takes them whatever happens to the queue: if it has moved on, they become its outbound holds.
- * So a hold never changes its addressee, and only the addressee has to recognise a repetition.
+ * Forwards outbound holds (store/state/features/holds/outbound.ts) to the broker group that each names, oldest first
+ * for each queue. That group always accepts them: if the queue has moved on, they become its own outbound holds. So a
+ * hold never changes its addressee, and only the addressee has to detect duplicates.
  */
 
 import { viewOf } from '../../../../base/bytes.ts';
@@ -97,7 +97,7 @@ async function passBatch(context: GroupContext, { topic, oldest }: QueueHead): P
     batch.map(async ({ holdId, physicalOffset, sizeBytes }) => {
       const record = await replica.log.readRecord(physicalOffset, sizeBytes);
       verifyBody(record, viewOf(record), messageLayoutAt(viewOf(record), 0));
-      // In another log, the offset of the held record would name another message.
+      // Clear the hold id, because in another log that offset would name a different message.
       return { holdId: shownPhysicalOf(state, holdId), record: withHoldId(record, 0) };
     }),
   );

@@ -15,7 +15,7 @@ import type { LiteSyncRequest } from '../../../common/broker-api.ts';
 export interface LiteChange {
   readonly added: readonly string[];
   readonly removed: readonly string[];
-  /** Lite topics that another consumer has taken without this one knowing. */
+  /** Lite topics that another consumer has taken over, which this consumer does not know yet. */
   readonly lost: readonly string[];
   readonly isExclusive: boolean;
   /** The consumer's number of subscriptions after the change. */

@@ -123,7 +123,8 @@ export class LiteTopics implements LeaderTask {
     const topicNumber = state.topicNumber(liteHomeOf(topic));
     const isKnown = () => state.rows(liteClients).get({ topicNumber, group, clientId }) !== null;
     const isLite = request.isLite ?? (topicNumber > 0 && isKnown());
-    // Such a push consumer works through an answer in order and retries in place, so a failure would hold up unrelated messages.
+    // Such a push consumer processes a batch in order and retries in place, so one failure would block unrelated
+    // messages.
     const isSerial = request.autoRenew && (isLite || state.group(group)?.fifo === true);
     const batchSize = isSerial ? 1 : request.batchSize;
     if (!isLite) return { ...request, batchSize, isLite };
@@ -193,7 +194,7 @@ export class LiteTopics implements LeaderTask {
   async #change(home: string, request: LiteSyncRequest): Promise<boolean> {
     const { proposer, state, wake } = this.#context;
     const { clientId, group, from } = request;
-    // Move before subscribing, or the consumer would get messages that it does not want.
+    // Move the offset before subscribing. Otherwise the consumer would get messages from before its chosen start.
     if (from !== null) await this.#move(home, request, from);
     const subscriber = { topicNumber: state.topicNumber(home), group, clientId };
     const change = liteChangeOf(state, subscriber, request);

@@ -69,8 +69,8 @@ export class EarlierKeys {
   }
 
   /**
-   * A held message may pass from one earlier owner to another between their answers. So they are asked again until no
-   * further message has been passed on.
+   * A held message may move from one earlier owner to another between their answers. So all are asked again until no
+   * further message has moved.
    */
   async #askAll(
     keys: readonly SoughtKey[],
@@ -138,7 +138,10 @@ const STAGES_BY_WEIGHT: readonly KeyHolder['stage'][] = [
   'stored',
 ];
 
-/** Joins what two broker groups have under a key. The older record of one message has its first receipt. */
+/**
+ * Merges what two broker groups know of a key. If both have the same message, the older record has the original
+ * receipt.
+ */
 export function combined(a: KeyHolder | null, b: KeyHolder): KeyHolder {
   if (a === null) return b;
   const decisive = STAGES_BY_WEIGHT.indexOf(a.stage) < STAGES_BY_WEIGHT.indexOf(b.stage) ? b : a;

@@ -31,7 +31,7 @@ interface Finding {
   /** Whether the holder has the contents of the message. */
   readonly isEqual: boolean;
   readonly differences: Differences;
-  /** The finding is outdated when one of these changes. */
+  /** The finding is outdated once this field or a following one changes. */
   readonly earlier: EarlierKeys;
   readonly newestOffset: number;
 }
@@ -44,7 +44,7 @@ export interface KeyUse {
   readonly timing?: Timing;
   /** An equal message at this stage does not count as a holder. */
   readonly replaces?: KeyHolder['stage'] | null;
-  /** A search that runs, or has failed. */
+  /** The search in progress, or the one that failed. */
   search: Promise<void> | null;
   finding: Finding | null;
 }
@@ -101,7 +101,7 @@ export class KeyRegister {
           !this.#context.state.tables.onceKeys.mayHave(topicNumber, key)
         : (this.#own.offsetsOf(topic, key)[0] ?? -1) <= use.finding.newestOffset;
     if (isFree) return null;
-    // A deposed leader may not know that the holder was recalled, or its topic deleted.
+    // Confirm a found holder with a majority: a deposed leader may not know that it was recalled, or its topic deleted.
     const find = () => this.#find(ownership, use, Math.max(0, Math.floor(afterMs)));
     use.search = freshAnswer(this.#context.replica, find, ({ holder }) => holder !== null).then(
       (finding) => {
@@ -109,7 +109,7 @@ export class KeyRegister {
         use.search = null;
       },
     );
-    // The caller may wait for something else first. Its next call returns the failed search.
+    // Avoid an unhandled rejection while the caller waits for something else. Its next call returns the failed search.
     use.search.catch(() => {});
     return use.search;
   }

@@ -90,8 +90,8 @@ export async function storeUnlessTaken(
 }
 
 /**
- * Stores the held messages that an earlier owner passes on. After a restore or a site failover it may pass one again, so
- * those that the topic has are left out. Other contents were acknowledged too, and are stored.
+ * Stores the held messages that an earlier owner forwards. After a restore or a site failover it may forward one twice,
+ * so duplicates are dropped. A message with the same key and other contents was acknowledged too, and is stored.
  * @throws BrokerError
  */
 export async function storeArriving(

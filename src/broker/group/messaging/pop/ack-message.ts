@@ -30,7 +30,7 @@ interface Answer {
 
 /** Handles of one topic whose messages are locked. */
 interface Part {
-  /** Their places in the request. */
+  /** The positions of the handles in the request. */
   readonly places: number[];
   /** By queue id. */
   readonly lockNames: string[];
@@ -95,7 +95,7 @@ export class AckMessage {
     const { counters, locks, replica, wake } = this.#context;
     const handleAt = (at: number) => answer.handles[at]!; // a part has only valid ones
     const { group, topic } = handleAt(places[0]!); // never empty
-    // A poll may skip a message while it is locked.
+    // Wake the polls by default, because one may have skipped a message while it was locked.
     let wakes = true;
     try {
       const before = progressOnce(replica.state);
@@ -146,7 +146,7 @@ export class AckMessage {
   }
 }
 
-/** Joins neighbours, and keeps the order. */
+/** Merges adjacent handles into ranges, and keeps their order. */
 function rangesOf(handles: readonly ReceiptHandle[]): readonly AcknowledgedDelivery[] {
   const ranges: (ReceiptHandle & { followingCount?: number })[] = [];
   for (const handle of handles) {

@@ -92,9 +92,9 @@ export interface PlanOptions {
 
 /** A client's share of the rationed suspects. */
 export interface Ration {
-  /** Those that it holds already. */
+  /** The rationed suspects that the client already holds. */
   readonly heldCount: number;
-  /** They come before the other messages. */
+  /** The suspects are delivered before the other messages. */
   readonly isFirst: boolean;
 }
 
@@ -176,7 +176,10 @@ class Planner {
     this.takeSuspects(views, (takenCount, due) => heldCount + takenCount < heldMaxOf(due));
   }
 
-  /** Those with the fewest crashes and attempts come first, since they are the least likely to kill the consumer. */
+  /**
+   * Takes the suspects with the fewest crashes and attempts first, since they are the least likely to crash the
+   * consumer.
+   */
   takeSuspects(
     views: readonly QueueView[],
     hasRoom: (takenCount: number, due: Redelivery) => boolean,
@@ -340,7 +343,7 @@ class Planner {
     return this.#isClaimed(view, firstOffset, unit) || this.#stopsAt(view, unit);
   }
 
-  /** @param unit one that the filter rejects */
+  /** @param unit a message that the filter rejects */
   #stopsAt(view: QueueView, { physicalOffset }: QueueUnit): boolean {
     if (physicalOffset < this.#options.skipEnd) return false;
     if (this.#stoppedIn.at(-1) !== view) this.#stoppedIn.push(view);

@@ -53,7 +53,10 @@ export class InvisibilityRenewer implements LeaderTask {
   readonly #deadLetterMover: DeadLetterMover;
   readonly #suspects: Suspects;
   readonly #scans: PeriodicTask;
-  /** The expired deliveries that the sweep has yet to see. Those that stay must not starve the others. */
+  /**
+   * The expired deliveries that the sweep has not examined yet. The position is kept, so that those which stay cannot
+   * starve the others.
+   */
   #unswept: Iterator<InFlightMessage, undefined> | null = null;
   #sweep: Sweep | null = null;
   #waitsForRoom = false;

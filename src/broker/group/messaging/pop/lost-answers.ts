@@ -95,7 +95,8 @@ export class LostAnswers {
     );
     const messages = repeated.filter((message) => message !== null);
     if (messages.length === 0) this.#forget(request, attempt);
-    // Tries that fail, overlap or are abandoned, as in an election, say nothing about what the client can read.
+    // Only a completed answer counts as repeated. Tries that fail, overlap or are abandoned, as in an election, do not
+    // show what the client can read.
     else if (!signal.aborted) this.#replace(request, next, { ...next, wasRepeated: true });
     return messages;
   }
@@ -137,7 +138,7 @@ export class LostAnswers {
         byName.set(nameOf(inFlight), { deliveries: [delivery], wasRepeated: false });
       } else attempt.deliveries.push(delivery);
     }
-    // The polls until the next rebuild share its cost.
+    // Leave room in proportion to the rows read, which amortises the rebuild over the following polls.
     const countMax = byName.size + readCount + LOST_ANSWERS.attemptsMin;
     const attempts = { term, byName, countMax };
     this.#attempts.set(lane, attempts);
@@ -186,7 +187,7 @@ export class LostAnswers {
     await locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
       if (typeof deliveryOf(replica.state, name) === 'string') return;
       const pauseMs = Math.min(LOST_ANSWERS.pauseMs, invisibleMsOf(request));
-      // A new handle ends the renewals.
+      // Changing the handle stops the automatic renewals.
       await this.#change(name, isAlone ? pauseMs : 0, {
         newDeliveryId: successorOf(name.deliveryId),
         isSuspended: !isAlone,

@@ -27,12 +27,12 @@ export function noFindings(): Findings {
 
 /** Invariant: a pass visits at most as many polls as were waiting when it began, so it always ends. */
 export class PollPass {
-  /** Those of all rounds so far. */
+  /** The findings of all rounds of this pass so far. */
   readonly findings = noFindings();
   /** The first round may be limited to the polls that are worth planning (idle-polls.ts). */
   isFirstRound = true;
   readonly #rest: Iterator<Poll, undefined>;
-  /** Polls that come later must not keep the pass from ending. */
+  /** The polls left to visit. Counted at the start, so that later polls cannot keep the pass from ending. */
   #restCount: number;
   /** Taken from the rest, and not planned yet. */
   #next: Poll[] = [];

@@ -73,7 +73,7 @@ export class Poll {
   #isStopped = false;
   #isWaitOver: boolean;
   #isLate = false;
-  /** The running round has found something for it. */
+  /** The running round has found messages for this poll. */
   #isInRound = false;
 
   constructor(options: PollOptions) {

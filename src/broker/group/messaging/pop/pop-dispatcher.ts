@@ -143,7 +143,7 @@ export class PopDispatcher {
     if (this.#expectsComing) this.#passAgain();
   }
 
-  /** The polls of a consumer group are usually alike, so the oldest speaks for all. */
+  /** Checks only the oldest poll, because the polls of a consumer group are usually alike. */
   get #expectsComing(): boolean {
     return takesComing(this.#context, this.#polls.values().next().value);
   }
@@ -311,7 +311,7 @@ export class PopDispatcher {
     const unread: UnreadMessage[] = [];
     const findings = noFindings();
     const round = new RoundPlanner(this.#context, this.#options, group, survey.views);
-    // An empty answer has to wait for the wide window.
+    // With a backlog, a poll may end empty only after the wide window was searched.
     const mayEnd = !survey.hasBacklog || this.#window.isWide;
     const [found, empty] = [new Set<Poll>(), new Set<Poll>()];
     const chosen = isFirstRound ? this.#idle.worthPlanning(survey.views, empty) : null;

@@ -105,7 +105,7 @@ export class RoundDelivery {
     }
   }
 
-  /** A reset can withdraw a release while the messages are read, and leave the offset here as it was. */
+  /** A reset can withdraw the release of a span while the messages are read, without changing the offset here. */
   #hasGateClosed(planned: readonly PlannedPoll[]): boolean {
     const { group, orderGate, topic } = this.#options;
     const closed = orderGate.check(group, topic);

@@ -106,7 +106,10 @@ export class Suspects {
     else this.#alone.delete(key);
   }
 
-  /** @param left a delivery of a client that is gone. @param leftCount all of those, counted to two */
+  /**
+   * @param left a delivery of a client that is gone
+   * @param leftCount the number of that client's deliveries, counted up to two
+   */
   noteGone(left: InFlight, leftCount: number): void {
     if (this.#isOrphan(left) || this.#isOutlived(left, this.#context.time.nowMs())) return;
     if (this.#isOnlyRemainder(left, () => leftCount)) this.noteAlone(left, true);

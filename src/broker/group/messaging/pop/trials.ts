@@ -27,7 +27,7 @@ interface Hearing {
   workCount: number | null;
   /** A delivery that the client must finish first. */
   work: DeliveryName | null;
-  /** The client has nothing but the suspect. */
+  /** The client holds no message except the suspect. */
   isClear: boolean;
   suspect: { readonly name: DeliveryName; readonly aloneUntilMs: number } | null;
   /** The lanes that have had their answer since the last suspect; null while the next one is on its way. */

@@ -126,7 +126,7 @@ export class EarlierStores {
     const owners = queueId === null ? [] : formerOwnersOf(layout, queueId, nowMs);
     const isClassic = send.attempts[0]?.isClassic === true;
     const windowMs = isClassic ? LIMITS.closedAskedMs : DEDUP_WINDOW_MS;
-    // Ordered messages were in one group only.
+    // Ordered messages were stored in one broker group only, so the closed groups need not be asked.
     const stopped = isOrderedSend(send) ? [] : layout.placement.stopped;
     const closed = stopped
       .filter(({ atMs }) => isRecent(atMs, nowMs, windowMs))

@@ -134,7 +134,7 @@ export class KeyedSends {
       if (twin === undefined || twin === attempt) continue;
       attempt.twin = twin;
       attempt.comparison = this.#compare(attempt, twin);
-      // The send awaits the comparison when it is first in its line.
+      // Avoid an unhandled rejection: the send awaits the comparison only when it is first in its line.
       attempt.comparison.catch(() => {});
     }
     return attempts;
@@ -158,7 +158,7 @@ export class KeyedSends {
   #receiptFor(attempt: KeyedAttempt, holder: KeyHolder, onConflict: () => void): MessagePlace {
     const { brokerGroup, groupNumber, messageId, physicalOffset, queueId, queueOffset } = holder;
     const named = { key: quoted(attempt.key), messageId };
-    // The first attempt may still roll back, and another must neither rely on its transaction nor decide it.
+    // The first attempt may still roll back, so another sender must neither rely on its transaction nor decide it.
     if (holder.stage === 'undecided' && !isTryOf(attempt, holder))
       throw brokerError('onceUndecided', named);
     if (attempt.finding?.isEqual !== true) {

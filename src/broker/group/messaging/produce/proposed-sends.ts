@@ -61,7 +61,7 @@ export class ProposedSends {
   readonly #settled: Promise<void>;
   #onSettled = (): void => {};
   #openCount = 0;
-  /** What ended a party and is no refusal: a lost leadership, or a bug. */
+  /** Errors other than refusals that ended a party: a lost leadership, or a bug. */
   readonly #failures: unknown[] = [];
 
   constructor(options: ProposedSendsOptions, term: Term) {

@@ -47,7 +47,7 @@ export class RepeatCheck {
     const attempt = attempts[0]!; // the caller has found one
     const { first, isRepeat } = attempt;
     if (first === null || isRepeat) return true;
-    // A batch is retried as a whole.
+    // A batch is retried as a whole, so a partial match is a deliberate repeat.
     if (attempts.some((each) => each.first === null || sendOf(each.first) !== sendOf(first)))
       return true;
     return !(await this.#isUnanswered(attempt, first));

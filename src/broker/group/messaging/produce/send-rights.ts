@@ -33,7 +33,8 @@ export class SendRights {
   /** Applies to new messages. A duplicate gets its receipt wherever it is found. */
   refusalOf(send: PendingSend, layout: TopicLayout | null): BrokerError | null {
     const { fixedId } = send;
-    // One copy of the catalogue is behind. The send must neither create the topic nor enter an older one.
+    // This copy of the catalogue or the sender's is behind. The send must neither create the topic nor enter an older
+    // one.
     if (
       fixedId !== undefined &&
       !(isFixed(layout) && (fixedId === '' || fixedId === layout.placement.topicId))

@@ -97,7 +97,7 @@ export class ForeignCopies implements LeaderTask {
 /** How far the consumer group may be moved from its offset `from`. */
 function passableEndOf(state: DerivedState, queue: GroupQueue, from: LocalOffset): number {
   const { group, topic, queueId } = queue;
-  // A first offset would decide where the group starts in all queues of the topic.
+  // Do not give the group its first offset here: that would decide where it starts in all queues of the topic.
   if (isReservedKind(topic) || state.group(group) === null || !hasOffset(state, queue)) return from;
   const { min, next } = state.queueRange(topic, queueId);
   const spans = state.layout(topic)?.queues[queueId]?.own;

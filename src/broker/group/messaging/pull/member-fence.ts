@@ -77,7 +77,7 @@ export function whileInEpoch(state: DerivedState, queue: GroupQueue): () => bool
   return () => epochOf() === epoch;
 }
 
-/** Whether the member may not pass the consumer group's offset in this broker group. */
+/** Whether the member is outside the epoch, and so must not pass the consumer group's offset in this broker group. */
 export function isOutside(state: DerivedState, queue: MemberQueue): boolean {
   if (standingOf(state, queue) !== 'outside' || mayPlaceItself(state, queue)) return false;
   return groupOffsetOf(state, queue) !== null;
@@ -106,7 +106,7 @@ function standingOf(state: DerivedState, queue: MemberQueue): Standing {
   const name = nameOf(queue);
   if (epoch === 0 || name === undefined || members.has(name)) return 'inside';
   if (connection !== undefined && members.has(connection)) return 'byConnection';
-  // A broadcasting member does not say so before its heartbeat.
+  // A broadcasting member is recognised only by its heartbeat, so rely on what is recorded for the group.
   if (state.pulling.isBroadcasting(group, topic) === true) return 'inside';
   return hasSelfPlaced(state, queue) && mayPlaceItself(state, queue) ? 'selfPlaced' : 'outside';
 }

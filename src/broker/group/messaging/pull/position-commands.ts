@@ -99,7 +99,7 @@ export function writePosition(
   });
 }
 
-/** A message that is to come again from its own queue must also reach a pull consumer that has passed it unseen. */
+/** Rewinds pull consumers that may have passed a message unseen, so that its redelivery reaches them too. */
 export async function rewindUnseenMembers(
   context: GroupContext,
   queue: GroupQueue,
@@ -140,7 +140,7 @@ export function decide(sources: Sources, { group, topic }: Place, intent: Intent
         const pending = state.pulling.reset({ group, topic, queueId });
         if (pending !== null && pending <= atMost) return [];
         const first = hasOffset(state, { group, topic, queueId }) ? undefined : ifNew;
-        // A pending reset also moves members forward, so it must not lie past what the group has yet to read.
+        // A pending reset also moves members forward, so it must not lie past the group's first unread message.
         const unread = pending ?? first ?? state.consumerOffset(group, topic, queueId);
         return { queueId, queueOffset: QueueOffset(Math.min(atMost, unread)) };
       });
@@ -244,7 +244,7 @@ function leaveOut(
     const resets = resetOf(state, queue) === from ? [{ queueId, queueOffset: at }] : [];
     return { commands: [saving, ...pendingReset(queue, resets)] };
   }
-  // Unlike a save, this changes nothing if a delivery is applied first.
+  // Use an empty delivery: unlike a save, it has no effect if a real delivery is applied first.
   const queues = [{ queueId, nextOffset: at, passedCount: at - from, deliveries: [], waiting: [] }];
   const nobody = { clientId: '', attemptId: '', relay: '', autoRenew: false };
   const when = { atMs: time.nowMs(), invisibleUntilMs: time.nowMs() };
@@ -278,7 +278,7 @@ function save(sources: Sources, queue: GroupQueue, intent: Intent & { kind: 'sav
   if (state.group(group) === null) throw groupNotFound(group);
   const progress = state.inFlightOf(group, topic, queueId);
   const [firstLeft, isPulled] = [firstLeftIn(state, queue), state.pulling.isPulled(queue)];
-  // Before its first pull a member has not got what pop consumers have left.
+  // Before its first pull, a member has not received the messages that pop consumers left unfinished.
   if (reason === undefined && !isPulled && firstLeft < at)
     throw new BrokerError(
       'forbidden',

@@ -190,7 +190,10 @@ export class PullMessages {
     return read;
   }
 
-  /** Answers a pull that must leave the queue to other members. A client repeats an empty pull at once. */
+  /**
+   * Delays the answer to a pull that must leave the queue to other members, because a client repeats an empty pull at
+   * once.
+   */
   async #hold(request: LocalPull, at: LocalOffset, untilMs: number, { signal }: ServeContext) {
     if (at > request.queueOffset) return this.#answer(request, 'passed', at);
     const { clock } = this.#context;

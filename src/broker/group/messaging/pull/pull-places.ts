@@ -50,7 +50,7 @@ export class PullPlaces {
     const config = state.topic(topic);
     if (config === null || queueId >= config.queueCount) return false;
     if ((config.permission & PERMISSION.read) === 0) return false;
-    // A reset makes pulls skip some retries.
+    // Pulls of a retry topic may have to skip retries after a reset.
     if (groupOfRetryTopic(topic) !== null) return false;
     if (group === TOOLS_GROUP) return true;
     const known = state.group(group);

@@ -115,7 +115,7 @@ export function firstReadableFrom(
   offset: LocalOffset,
 ): LocalOffset {
   const { min } = state.queueRange(topic, queueId);
-  // What this group stored before the topic became fixed lies in no span, so no member could arrive there.
+  // Messages from before the topic became fixed lie in no span, so no member could pull them.
   const first = state.layout(topic)?.queues[queueId]?.own[0]?.localFirst ?? 0;
   return QueueOffset(Math.max(offset, min, first));
 }

@@ -49,7 +49,6 @@ export class QueueOwnership {
     this.#leadingSinceMs = this.#context.clock.monotonicMs();
   }
 
-  /** Records a pull. */
   note({ group, topic }: GroupQueue): void {
     this.#pulledAtMs.set(keyOf(group, topic), this.#context.clock.monotonicMs());
   }

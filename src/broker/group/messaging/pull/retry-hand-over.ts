@@ -160,7 +160,8 @@ export class RetryHandOver {
     const message = unit === null ? null : await readMessage({ log, state }, unit);
     if (message === null) return null;
     const copy = { group, queueOffset, message, origin: consumedTopicOf(group, message) };
-    // A member sends a copy of its own to any broker group, also to one that never had the topic.
+    // A member's own copy may reach any broker group, even one that never had the topic, so a missing topic does not
+    // drop it.
     return namesOriginal(message) && state.topic(copy.origin) === null ? null : copy;
   }
 

@@ -225,8 +225,8 @@ export async function rewindBroadcaster(
 }
 
 /**
- * After `moved`, a member drops what it has pulled and not yet consumed, and newer clients file the given
- * offset. No broker knows what a broadcasting member has finished, so only the first offset is safe.
+ * After `moved`, a member drops what it has pulled and not yet consumed, and newer clients write the new offset to
+ * their file. No broker knows what a broadcasting member has finished, so only the first offset is safe.
  */
 export function keepingUnfinished(
   { state }: GroupContext,

@@ -101,7 +101,10 @@ export class SendBack {
     return isDead;
   }
 
-  /** What a retired broker group stores is lost, and a retirement waits only for the group's own unfinished messages. */
+  /**
+   * Messages stored in a retired broker group are lost, and a retirement waits only for the group's own unfinished
+   * messages.
+   */
   #mayStore(isDeliveredHere: boolean): boolean {
     const { groupId, state } = this.#context;
     const row = state.rows(brokerGroups).get({ brokerGroup: groupId });

@@ -54,7 +54,7 @@ export async function putAtSpans(
   const step = { queueId, at: queueOffset, isStillWanted: whileInEpoch(state, request) };
   await metadata.groupForReceive(group);
   if (own.some(({ first }) => at < first)) {
-    // An inquiry that is under way may have heard that the earlier span is finished.
+    // Take the lock, because a running inquiry may already have heard that the earlier span is finished.
     const withdraw = () => withdrawRelease(context, own, request);
     await context.locks.withLock(spanReleaseKey(group, topic), withdraw);
   }

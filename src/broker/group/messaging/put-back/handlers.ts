@@ -189,7 +189,7 @@ async function storeAll(
   return { repeats, conflicts };
 }
 
-/** The caller does not follow a redirect. It repeats the request, which then finds the broker group. */
+/** The caller does not follow redirects. It repeats the request, which then reaches the right broker group. */
 function withoutRedirect(error: unknown): never {
   if (!(error instanceof BrokerError) || error.elsewhere === undefined) throw error;
   throw new BrokerError(error.code, error.message, { reason: error.reason });

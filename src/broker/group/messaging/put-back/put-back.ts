@@ -52,7 +52,7 @@ export interface OldMessages {
 }
 
 export interface OldMessage extends OldMessages {
-  /** Its topic is the one that is to store it. Its queue is the one that it had. */
+  /** `topic` is the destination topic; `queueId` is the message's former queue. */
   readonly message: StoredMessage;
   /** For a record that was held: it is held again, or `released` into the queue that its producer chose. */
   readonly hold?: { readonly kind: HoldKind; readonly dueMs: number } | 'released';

@@ -45,7 +45,8 @@ export class StoringGroups {
     if (layout === null || isHeld) return groupId;
     if (isFixed(layout))
       return (isLeaving && liteTopic !== undefined && this.#staying()[0]) || groupId;
-    // A conversion or retirement may have had its last look at this broker group, and would leave the message behind.
+    // A conversion or retirement may already have made its last check of this broker group, and would leave the message
+    // behind.
     const { closed, home } = layout.placement;
     if (!closed.includes(groupId)) return groupId;
     if (home !== '') return home;

@@ -5,7 +5,7 @@ import { FOUND } from '../../../common/limits/queries.ts';
 
 export interface SearchRound {
   readonly signal: AbortSignal;
-  /** The search adds each held record that no longer waits. */
+  /** The search adds each held record that it finds released. */
   readonly released: Set<PhysicalOffset>;
 }
 

@@ -93,7 +93,9 @@ function isLooming({ limits, nowMs }: OutlookSources, oldest: QueueUnit, count: 
   return isLarge && nowMs - oldest.storeTimestampMs >= ageMsMin;
 }
 
-/** With a short retention every message expires soon. That is not worth reporting while its group keeps up. */
+/**
+ * With a short retention, every message expires soon. That is not worth reporting while the consumer group keeps up.
+ */
 function isBeingConsumed(
   { hasConsumers, nowMs }: OutlookSources,
   group: string,
@@ -133,7 +135,7 @@ function expiryIn(
 interface FoundBacklog {
   readonly oldest: QueueUnit | null;
   readonly messageCount: number;
-  /** The physical offset from which it needs the log. */
+  /** The physical offset from which this holder needs the log. */
   readonly heldFrom: number;
 }
 

@@ -16,7 +16,7 @@ import { Sieve } from './sieve.ts';
 
 export interface OwedMessage extends QueueUnit {
   readonly queueOffset: QueueOffset;
-  /** Where its bytes lie now. */
+  /** The physical offset at which the message is stored now. */
   readonly placedAt: PhysicalOffset;
 }
 

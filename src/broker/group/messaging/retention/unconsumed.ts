@@ -21,7 +21,7 @@ export function* unconsumedOffsets(state: DerivedState): Generator<number> {
       withGroup.add(topic);
       yield* unconsumedOffsetsOf(state, needs, group, topic);
     }
-    // A group without topics is a step of the walk too.
+    // Yield for a group without topics too, so that the caller can pause.
     yield Number.POSITIVE_INFINITY;
   }
   for (const { topic } of isExporting(state) ? topics : [])

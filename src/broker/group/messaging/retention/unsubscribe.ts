@@ -71,7 +71,7 @@ async function unsubscribe(
     ),
     ...subscribers.broadcastPullsOf(topic).filter((pull) => pull.group === group),
   ].map(({ clientId }) => clientId);
-  // Such a member would subscribe again, and might get every stored message once more.
+  // A running member that names the topic would subscribe again, and might get every stored message once more.
   const named = running.find((each) => only?.clientIds.includes(each) ?? true);
   if (named !== undefined) throw brokerError('topicStillNamed', { clientId: named, group, topic });
   const members = broadcastersOf(state.tables, group, topic).map(({ clientId }) => ({

@@ -60,7 +60,7 @@ const OUTCOME_PHRASES = { commit: 'committed', rollback: 'rolledBack' } as const
 
 const NO_TRANSACTIONS: readonly number[] = [HOLD_KIND.delivery, HOLD_KIND.outbound];
 
-/** What a commit does besides if its message is a bundle (bundles/bundles.ts). */
+/** The extra work of a commit whose message is a bundle (bundles/bundles.ts). */
 export interface BundleCommits {
   /** @param store proposes the committed message with the jobs, in this turn */
   commit(

@@ -101,7 +101,7 @@ export class TransactionChecker implements LeaderTask {
         if (slices.isOver) await slices.pause();
       }
     }
-    // Without producers nothing is proposed, and nothing else would let other work go on.
+    // Yield explicitly: without producers nothing is proposed, so nothing else would let other work run.
     if (rest.length > 0) await new Slices(clock).pause();
   }
 

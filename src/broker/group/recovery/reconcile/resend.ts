@@ -73,7 +73,8 @@ export function resendLost(
   services: ResendServices,
   request: LostResendRequest,
 ): Promise<readonly ResendOutcome[]> {
-  // The lock names of messages and holds all contain a blank. Two broker groups may pass messages to each other.
+  // Message and hold locks all contain a blank, so this name cannot clash. It includes the origin, because two broker
+  // groups may pass messages to each other.
   const lock = `resend:${request.passedBy?.[0] ?? ''}`;
   return context.locks.withLock(lock, () => new Resend(context, services, request).run());
 }

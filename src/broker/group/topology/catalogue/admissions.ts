@@ -42,8 +42,9 @@ export class Admissions {
   }
 
   /**
-   * Existing topics are closed in the newcomer, because a classic producer with a queue selector would otherwise send
-   * half of its keys to other queues. Its row comes last, so a repeated request goes on where this one ended.
+   * Existing topics are closed in the new broker group, because a classic producer with a queue selector would
+   * otherwise send half of its keys to other queues. The group's row is written last, so that a repeated request
+   * resumes an interrupted one.
    */
   join({ brokerGroup, topics, number: former }: CatalogueJoinRequest): Promise<void> {
     const { locks, state } = this.#context;

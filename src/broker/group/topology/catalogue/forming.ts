@@ -211,7 +211,7 @@ export class Forming {
     const all = [self, ...standings].sort((a, b) => (a.brokerGroup < b.brokerGroup ? -1 : 1));
     const free = all.filter(({ phase }) => phase === 'none');
     if (free.some(({ brokerGroup }) => brokerGroup === own.home)) return own.home;
-    // If all have promised, in a circle, the first by name takes its promise back.
+    // If the promises form a cycle, the first broker group by name withdraws its promise.
     if (free.length === 0) return all[0] === self ? groupId : own.home;
     return free.reduce((a, b) => (b.seniority > a.seniority ? b : a)).brokerGroup;
   }

@@ -63,7 +63,7 @@ export function metadataHandlers(
           // still have to delete.
           const subject = context.state.topic(topic) && { topic };
           const recheck = await requirePlanned(context, subject, confirmed, call);
-          // A deletion that is plainly refused must not hold up sends.
+          // Check before the deletion blocks sends, so that an obvious refusal delays none.
           await recheck();
           return new Topics(own).delete(topic, actor, recheck);
         };

@@ -12,7 +12,10 @@ export interface Unit {
 
 /** Idle queues together weigh this share of the measured load, so that they are evened out by number. */
 const IDLE_SHARE = 0.1;
-/** A heavier queue would mostly reverse the imbalance, and the next plan would move it back. */
+/**
+ * Moving a queue that is heavier than this share of the gap would mostly reverse the imbalance, and the next plan would
+ * move it back.
+ */
 const GAP_SHARE_MAX = 0.75;
 
 /**

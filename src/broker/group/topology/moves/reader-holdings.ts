@@ -72,7 +72,7 @@ export function namelessPullersOf(
   return { namelessPullers: [...running], knownNamelessPullers: [...known] };
 }
 
-/** A new leader has seen no pull yet. */
+/** A new leader has seen no pulls yet, so it must assume that members pull. */
 function mayPull(
   { clients, state, subscribers }: GroupContext,
   group: string,
