@@ -1,4 +1,5 @@
 /** Producers that send without a telemetry stream, as this package's client does. They are listed until they fall silent. */
+import { assert } from '../../../../base/assert.ts';
 import type { ConnectedClient } from '../../../common/client-list.ts';
 import type { Caller } from '../caller.ts';
 import { CLIENT_SILENCE_MS_MAX, LISTED_CLIENTS_MAX } from '../limits.ts';
@@ -37,6 +38,7 @@ export class RecentSenders {
       }
       if (topics.size === 0) this.#senders.delete(clientId);
     }
+    assert(this.#senders.size <= this.#pairCount, 'every sender has a topic');
   }
 
   *list(): Generator<ConnectedClient> {

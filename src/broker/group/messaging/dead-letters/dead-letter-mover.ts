@@ -111,7 +111,10 @@ export class DeadLetterMover {
       } finally {
         release();
         this.#openBytes -= sizeBytes;
-        if (--this.#openCount === 0) this.#onIdle();
+        if (--this.#openCount === 0) {
+          assert(this.#openBytes === 0, 'an idle mover holds no bytes');
+          this.#onIdle();
+        }
       }
     });
   }

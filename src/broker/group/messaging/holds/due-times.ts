@@ -3,6 +3,7 @@
  * waits.
  */
 
+import { assert } from '../../../../base/assert.ts';
 import type { Timer } from '../../../../io/clock.ts';
 import type { Pause } from '../../../../protocol/admin/pause.ts';
 import type { RecordResult } from '../../../../store/state/derived-state.ts';
@@ -75,6 +76,7 @@ export class DueTimes {
   }
 
   #wake(): void {
+    assert(!this.#isWorking, 'no timer is armed while the work runs');
     const { state, time } = this.#context;
     const { kind, work } = this.#options;
     if (state.holds.topicsDue(kind, time.nowMs()).length === 0) {

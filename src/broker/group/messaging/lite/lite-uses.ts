@@ -1,3 +1,5 @@
+import { assert } from '../../../../base/assert.ts';
+
 /**
  * Keeps a lite topic from being forgotten while it is about to be used. A pending message carries the number of its
  * lite topic, so that number must not change meanwhile.
@@ -31,6 +33,7 @@ export class LiteUses {
 
   /** @param act starts synchronously, so lite topics that were just found unused are still unused */
   async forget(home: string, act: () => Promise<void>): Promise<void> {
+    assert(!this.#forgetting.has(home), 'one sweep at a time forgets lite topics');
     const forgetting = act();
     this.#forgetting.set(
       home,

@@ -5,6 +5,7 @@
  * A ring holds the latest places. Those whose fingerprints share their low bits are chained, newest first, and a chain
  * ends where the ring has been overwritten.
  */
+import { assert } from '../../../../base/assert.ts';
 import { PhysicalOffset } from '../../../../base/units.ts';
 
 const CAPACITY_FIRST = 2 ** 10;
@@ -27,6 +28,7 @@ export class PlaceIndex {
 
   /** @param capacityMax a power of two */
   constructor(capacityMax: number) {
+    assert((capacityMax & (capacityMax - 1)) === 0, 'the capacity is a power of two');
     this.#capacityMax = capacityMax;
   }
 
@@ -54,8 +56,8 @@ export class PlaceIndex {
     return found;
   }
 
-  /** Called only before the ring has wrapped. */
   #grow(): void {
+    assert(this.#last === this.#mask + 1, 'the ring grows when it is full, before it wraps');
     const [prints, offsets, count] = [this.#prints, this.#offsets, this.#last];
     const maskBefore = this.#mask;
     const capacity = 2 * (maskBefore + 1);
