@@ -80,7 +80,7 @@ const table = {
     standard: null,
     standardText: 'learned on joining; required for founders',
     help: 'name of the broker group',
-    more: 'The nodes of a broker group share one log, and topics can span broker groups. Consumers that are allocated queues by machine room need names such as `east@broker-a`; all brokers must then have feature level 5. A joining node learns it from the broker group; if set, it must match.',
+    more: 'The nodes of a broker group share one log, and topics can span broker groups. Consumers that are allocated queues by machine room need names such as `east@broker-a`. A joining node learns it from the broker group; if set, it must match.',
     example: 'broker-a',
   }),
   members: setting({

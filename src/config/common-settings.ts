@@ -101,6 +101,7 @@ export const tlsSettings = {
     value: 'file',
     schema: filePath,
     standard: null,
+    standardText: 'none',
     help: "revocation lists of your company's authority, PEM or DER",
     more: 'It adds to what `mq-raft cert revoke` has revoked, and is reloaded every 10 seconds.',
     example: '/etc/mq-raft/tls/ca.crl',

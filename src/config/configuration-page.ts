@@ -7,21 +7,7 @@ const INTRODUCTION = `# Configuration
 
 <!-- Made from src/config by its test: UPDATE=1 npm run test:only -- configuration-page -->
 
-Every setting can be a flag, an environment variable or a key in a file. In order of precedence:
-
-1. the flag: \`--segment-size-bytes 268435456\`
-2. the variable: \`MQ_RAFT_BROKER_SEGMENT_SIZE_BYTES=268435456\` (ignored if empty)
-3. the file that \`--config FILE\` or \`MQ_RAFT_BROKER_CONFIG\` names: \`segment-size-bytes: 268435456\`
-4. the default
-
-The file is a YAML map. Unknown keys and invalid values are errors, even if another source overrides them. The server
-reports all problems with their line numbers and exits with code 78.
-
-A flag whose value is a list may be repeated, and adds to it. Any other is refused if it has two values.
-Commas, semicolons or spaces separate the items of a list, and a switch also takes \`yes\`, \`no\`, \`on\` and \`off\`.
-
-Sizes and durations may have a unit, as in \`1 GiB\` or \`30d\`. Values with two readings are refused: \`6M\` in a setting of hours or days, and
-\`10.000\` as a count or size. Variables in paths are not expanded; a path with a \`$NAME\` or an invisible character causes a warning.
+A server reads its settings from a YAML file, as in \`mq-raft-broker --config /etc/mq-raft/broker.yaml\`:
 
 \`\`\`yaml
 # /etc/mq-raft/broker.yaml
@@ -42,35 +28,52 @@ advertise-grpc: mq1.example.com:8081
 namesrv: [10.0.0.1:9876, 10.0.0.2:9876]
 \`\`\`
 
-| Command | Purpose |
-|---|---|
-| \`mq-raft config validate FILE\` | check a file without starting a server |
-| \`mq-raft config show FILE\` | print the effective values and their sources |
-| \`mq-raft config explain KEY\` | print one of the entries below |
+\`mq-raft config validate FILE\` checks it, \`config show FILE\` prints the effective values, and \`config explain KEY\` prints one of the entries below.
 
-At startup the broker logs its advertised addresses and tries to connect to them. It warns if it does not reach itself.
-The warning is harmless on networks where a machine cannot reach its own external address.
+Every key is also a flag and an environment variable. In order of precedence:
+
+1. the flag: \`--segment-size-bytes 268435456\`
+2. the variable, unless it is empty: \`MQ_RAFT_BROKER_SEGMENT_SIZE_BYTES\`, or \`MQ_RAFT_NAMESRV_…\` for a name server
+3. the file that \`--config\` or \`MQ_RAFT_BROKER_CONFIG\` names
+4. the default
+
+For a key marked *Cluster*, the value that the [cluster has recorded](operations/settings.md) overrides all four.
+
+- Sizes and durations may have a unit, as in \`1 GiB\` or \`30d\`. Values with two readings are refused: \`6M\` in a setting of hours or days, and \`10.000\` as a count or size.
+- Commas, semicolons or spaces separate the items of a list. Repeating its flag adds to it; any other flag is refused if it has two values.
+- A switch also takes \`yes\`, \`no\`, \`on\` and \`off\`.
+- Variables in paths are not expanded. A path with a \`$NAME\` or an invisible character causes a warning.
+- Unknown keys and invalid values are errors, even if another source overrides them. The server reports all with their line numbers, and exits with 78.
+- A broker warns if it cannot reach its own advertised addresses. That is harmless where a machine cannot reach its external address.
 `;
 
-const OF_CLUSTER =
-  'A [cluster setting](operations/settings.md): a recorded value overrides this one.';
-
 export function configurationPage(): string {
-  return [INTRODUCTION, pageOf(BROKER_SETTINGS), pageOf(NAMESRV_SETTINGS)].join('\n');
+  const brokers: Readonly<Record<string, Setting>> = BROKER_SETTINGS.table;
+  const isAsForBrokers = ([key, line]: Entry) => brokers[key] === line;
+  const nameServers = Object.entries<Setting>(NAMESRV_SETTINGS.table);
+  const shared = nameServers.filter(isAsForBrokers).map(([key]) => `[\`${key}\`](#${key})`);
+  return [
+    INTRODUCTION,
+    headOf(BROKER_SETTINGS),
+    ...Object.entries(brokers).map(entryOf),
+    headOf(NAMESRV_SETTINGS),
+    `These are as for a broker: ${shared.join(', ')}.\n`,
+    ...nameServers.filter((entry) => !isAsForBrokers(entry)).map(entryOf),
+  ].join('\n');
 }
 
-function pageOf(server: ServerSettings): string {
-  const parts = Object.entries(server.table).map(([key, line]) => entryOf(server, key, line));
-  return [`## ${server.program}`, '', server.description, '', ...parts].join('\n');
+type Entry = readonly [key: string, line: Setting];
+
+function headOf({ program, description }: ServerSettings): string {
+  return `## ${program}\n\n${description}\n`;
 }
 
-function entryOf(server: ServerSettings, key: string, line: Setting): string {
+function entryOf([key, line]: Entry): string {
   return `### ${key}
 
-${message(line.help)} ${line.more}${line.isOfCluster ? ` ${OF_CLUSTER}` : ''}
+${message(line.help)} ${line.more}
 
-- \`${flagOf(key)}\` or \`${variableOf(server, key)}\`: ${line.value.replaceAll('|', ' or ')}
-- Default: ${standardWords(line)}
+\`${line.value}\`. Default: ${standardWords(line)}.${line.isOfCluster ? ' *Cluster*.' : ''}
 `;
 }
 

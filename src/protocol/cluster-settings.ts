@@ -104,6 +104,7 @@ export const CLUSTER_SETTINGS = {
   }),
   'keep-unconsumed': onOff({
     standard: true,
+    standardText: 'true, unless the cluster has recorded false',
     help: 'new topics keep what their consumer groups are owed beyond the retention',
     more: 'Existing topics keep their own setting.',
     example: 'false',

@@ -13,6 +13,12 @@ export const PAGES: readonly string[] = [
     .map((name) => join('docs', name)),
 ];
 
+const FOR_CONTRIBUTORS =
+  /^(CONTRIBUTING\.md|docs\/((ARCHITECTURE|TESTING|raft|fault-report)\.md|(adr|format|internals|testing)\/.*))$/;
+
+export const CONTRIBUTORS_PAGES = PAGES.filter((page) => FOR_CONTRIBUTORS.test(page));
+export const USERS_PAGES = PAGES.filter((page) => !FOR_CONTRIBUTORS.test(page));
+
 export interface PageCommand {
   /** As typed, without the prompt. */
   readonly text: string;

@@ -1,7 +1,7 @@
 /**
  * One declaration gives a request's fields, its answer, its feature level, the rights it needs, its route between
  * broker groups, and whether it may be repeated. It stands in the file of its feature and in the list of its service
- * (broker-requests.ts); its handler is in src/broker. docs/compatibility.md has the steps.
+ * (broker-requests.ts); its handler is in src/broker. docs/internals/features.md has the steps.
  *
  *     export const topicDelete = defineRequest('topicDelete', 16, {
  *       needs: ({ topic }) => [onTopic(topic, 'delete')],

@@ -1,4 +1,4 @@
-/** The bounds of the HTTP/2 transport. SECURITY.md names the abuse that each one stops. */
+/** The bounds of the HTTP/2 transport. docs/internals/http2-abuse.md names the abuse that each one stops. */
 import type { Bound } from '../../base/shares.ts';
 import { KIB, MIB } from '../../base/sizes.ts';
 

@@ -21,7 +21,7 @@ import {
   tls,
   zstd,
 } from './constants.ts';
-import { count, type Section, size, time } from './page.ts';
+import { count, inner, type Section, size, time } from './page.ts';
 import { SHARE_SECTION } from './share-limits.ts';
 
 const DEFAULTS = withDefaults({});
@@ -57,18 +57,22 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         'a new one is [refused](operations/groups.md#many-topics-and-consumer-groups)',
         'topics-max',
       ],
-      [
-        'Dead-letter topics beyond that setting',
+      inner([
+        'Dead-letter topics beyond `topics-max`',
         count(CAPACITY.deadLetterTopicsMax),
         'the failed message stays with its group',
-      ],
+      ]),
       [
         'Consumer groups',
         count(capacity.DEFAULT_CAPACITIES['consumer-groups-max']),
         'a new one is refused, and so are its polls',
         'consumer-groups-max',
       ],
-      ['Either of the two settings', count(capacity.CAPACITY_MAX), 'the broker does not start'],
+      inner([
+        '`topics-max` and `consumer-groups-max`',
+        count(capacity.CAPACITY_MAX),
+        'the broker does not start',
+      ]),
       ['Name of a topic', `${count(NAME.topicLengthMax)} characters`, 'refused'],
       ['Name of a consumer group', `${count(NAME.groupLengthMax)} characters`, 'refused'],
       ['Queues of a topic', count(METADATA.queueCountMax), 'refused'],
@@ -114,16 +118,20 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         size(MESSAGE.separatedSizeBytesMax),
         'refused',
       ],
-      ['Properties of an imported message', size(MESSAGE.storedPropertiesSizeBytesMax), 'refused'],
-      ['Trace context over gRPC', size(GRPC.traceContextSizeBytesMax), 'refused'],
+      inner([
+        'Properties of an imported message',
+        size(MESSAGE.storedPropertiesSizeBytesMax),
+        'refused',
+      ]),
+      inner(['Trace context over gRPC', size(GRPC.traceContextSizeBytesMax), 'refused']),
       ['Message id', `${count(MESSAGE.messageIdLengthMax)} characters`, 'refused'],
       ['`ONCE_KEY`', size(once.ONCE_KEY_SIZE_BYTES_MAX), 'refused'],
       ['Name of a message group', size(MESSAGE.messageGroupSizeBytesMax), 'refused'],
-      [
+      inner([
         'Producer group, or a part of a reply address',
         size(MESSAGE.clientTextSizeBytesMax),
         'refused',
-      ],
+      ]),
       [
         '[De-duplication window](messages.md#repeated-sends)',
         `${count(state.DEDUP_WINDOW_COUNT_MAX)} messages or ${time(state.DEDUP_WINDOW_MS)}, and always the last ${count(state.DEDUP_WINDOW_COUNT_MIN)}`,
@@ -175,7 +183,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         size(compressed.VERIFIED_SIZE_BYTES_MAX),
         'it becomes a dead letter',
       ],
-      ['Bodies that wait to be expanded', size(EXPANDING.waitingSizeBytesMax), 'busy'],
+      inner(['Bodies that wait to be expanded', size(EXPANDING.waitingSizeBytesMax), 'busy']),
     ],
   },
   {
@@ -206,26 +214,26 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         time(AUTO_RENEW.totalMsMax),
         'it is delivered again',
       ],
-      [
+      inner([
         'Silence of a push consumer',
         time(AUTO_RENEW.clientSilenceMsMax),
         'its messages are no longer renewed',
-      ],
+      ]),
       [
         'Suspects that a consumer holds of a topic',
         `${count(SUSPECTS.heldAfterTwoMax)} after two crashes, ${count(SUSPECTS.heldAfterThreeMax)} after three`,
         'further ones wait, and other messages do not',
       ],
-      [
+      inner([
         'Time that a consumer has a suspect alone',
         time(SUSPECTS.aloneMsMax),
         'it gets other messages too',
-      ],
-      [
+      ]),
+      inner([
         'Messages in one acknowledgement',
         `${count(CONSUME.handlesPerAckMax)}; classic bitmaps of ${count(CLASSIC.ackBitmapsLengthMax)} characters`,
         'refused',
-      ],
+      ]),
       ['Client id', `${count(NAME.clientIdLengthMax)} characters`, 'refused'],
       [
         'Silence of a pulling member',
@@ -242,7 +250,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         time(common.QUEUE_LOCKS.lockMs),
         'another member can take the queue',
       ],
-      ['Queues in one lock request', count(CLASSIC.queuesPerLockMax), 'refused'],
+      inner(['Queues in one lock request', count(CLASSIC.queuesPerLockMax), 'refused']),
       [
         'Consumer groups, or producer groups, of one classic client',
         count(CLASSIC.groupsPerClientMax),
@@ -253,11 +261,11 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         count(CLASSIC.subscriptionsPerGroupMax),
         'its heartbeat is refused',
       ],
-      [
+      inner([
         'Pairs of broadcasting member and queue',
         count(PULL.broadcastQueuesMax),
         'the progress of the least recent is not recorded, so retention keeps more for them',
-      ],
+      ]),
       [
         'Broadcasting members of one group, counted in each topic',
         count(READERS.perGroupMax),
@@ -279,12 +287,16 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         `${count(SQL.comparisonsMax)}, of which ${count(SQL.searchesMax)} with CONTAINS`,
         'refused',
       ],
-      ['Characters of a number', count(SQL.numberLengthMax), 'it does not count as a number'],
-      [
+      inner([
+        'Characters of a number in SQL',
+        count(SQL.numberLengthMax),
+        'it does not count as a number',
+      ]),
+      inner([
         'Filters that the leader compares',
         `${count(SUBSCRIPTIONS.filtersMax)} for each of ${count(SUBSCRIPTIONS.watchesMax)} pairs of group and topic`,
         'the least recently used ones are forgotten',
-      ],
+      ]),
       [
         'Absence of the only member with a filter, beside others or after an election',
         time(MEMBER_FILTERS.presumedMs),
@@ -295,11 +307,11 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         count(MEMBER_FILTERS.leftMax),
         'the queue waits for those members',
       ],
-      [
-        'Takeover of all queues after the last message for those members',
+      inner([
+        'Takeover of all queues by the members with one filter, after the last message for them',
         time(MEMBER_FILTERS.keptMs),
         'all members divide the queues again',
-      ],
+      ]),
     ],
   },
   {
@@ -319,63 +331,71 @@ export const CLIENT_SECTIONS: readonly Section[] = [
   {
     title: 'Connections and load',
     rows: [
-      [
+      inner([
         'Open requests on a classic connection',
         count(CLASSIC.openCallsMax),
         'the node stops reading from it',
-      ],
+      ]),
       [
         'Silence of a client',
         `${time(grpc.CLIENT_SILENCE_MS_MAX)} over gRPC, ${time(CLASSIC.silenceMsMax)} on a classic connection`,
         'it counts as gone',
       ],
       ['gRPC request', size(USER.requestSizeBytesMax), '`RESOURCE_EXHAUSTED`'],
-      [
+      inner([
         'Protobuf tags, lengths and small numbers in a gRPC request',
         count(grpc.LARGE_REQUESTS.varintsMax),
         'it counts as malformed',
-      ],
-      [
+      ]),
+      inner([
         `Decoded gRPC requests in progress, of more than ${size(grpc.LARGE_REQUESTS.freeBytes)} each`,
         `${size(grpc.LARGE_REQUESTS.sendsBytesMax)} of sends, ${size(grpc.LARGE_REQUESTS.othersBytesMax)} of others`,
         'busy',
-      ],
+      ]),
       [
         'Classic frame',
         `${size(FRAME.sizeBytesMax)}; a header of ${size(FRAME.headerSizeBytesMax)} with ${count(FRAME.fieldCountMax)} fields`,
         "a request closes the connection; an answer becomes an error. mqadmin's full lists fit up to the default numbers of topics and groups",
       ],
-      [
+      inner([
         'Incomplete classic frames on one port',
         size(FRAME.unfinishedBytesMax),
         'the largest connections of the user that holds most are closed',
-      ],
-      ['Objects, lists and commas in a classic JSON body', count(CLASSIC.jsonMarksMax), 'refused'],
-      ['Calls that wait for a leader', count(common.GATEWAY_LIMITS.waitingCallsMax), 'busy'],
-      [
+      ]),
+      inner([
+        'Objects, lists and commas in a classic JSON body',
+        count(CLASSIC.jsonMarksMax),
+        'refused',
+      ]),
+      inner(['Calls that wait for a leader', count(common.GATEWAY_LIMITS.waitingCallsMax), 'busy']),
+      inner([
         'Wait of a gRPC call for a leader',
         `${time(grpc.WORK_MS_MAX)}, or its deadline`,
         'a timeout',
-      ],
-      ['Pulls of old messages that wait for the disk', count(common.COLD_READS.waitingMax), 'busy'],
+      ]),
+      inner([
+        'Pulls of old messages that wait for the disk',
+        count(common.COLD_READS.waitingMax),
+        'busy',
+      ]),
       [
         'Sends that wait at an overloaded node',
         `${size(admission.SEND_LINES.heldBytesMax)}, and until ${time(admission.SEND_LINES.reserveMs)} before their deadline`,
         'busy',
       ],
-      ['Bodies of all calls in progress', size(common.GATEWAY_LIMITS.heldBytesMax), 'busy'],
-      ['Messages that wait for one queue', size(common.APPENDS.waitingSizeBytesMax), 'busy'],
+      inner(['Bodies of all calls in progress', size(common.GATEWAY_LIMITS.heldBytesMax), 'busy']),
+      inner(['Messages that wait for one queue', size(common.APPENDS.waitingSizeBytesMax), 'busy']),
     ],
   },
   SHARE_SECTION,
   {
     title: 'HTTP/2 on the gRPC port',
     rows: [
-      [
+      inner([
         'Connections that have not authenticated',
         `${count(http2.STRANGERS_MAX)}, which hold ${size(http2.STRANGERS_HELD_BYTES_MAX)} together and ${size(STRANGER.heldBytesMax)} each`,
         'the oldest, or the one that holds most, is closed',
-      ],
+      ]),
       [
         'Request before authentication, also when decompressed',
         size(STRANGER.requestSizeBytesMax),
@@ -386,67 +406,67 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         `${count(USER.callsMax)}; ${count(STRANGER.callsMax)} before authentication`,
         'the client queues them, or gets `REFUSED_STREAM`',
       ],
-      [
+      inner([
         'Cancelled, reset or malformed calls on a connection',
         `${count(USER.resetsMax)} at once, then ${count(USER.resetsPerSecond)} a second; ${count(STRANGER.resetsMax)} and ${count(STRANGER.resetsPerSecond)} before authentication`,
         'the connection is closed',
-      ],
-      [
+      ]),
+      inner([
         `Frames beyond ${http2.FRAMES_PER_MESSAGE} for each message and one for every ${size(http2.BYTES_PER_FRAME)}`,
         `${count(USER.idleFramesMax)} at once, then ${count(USER.idleFramesPerSecond)} a second; ${count(STRANGER.idleFramesMax)} and ${count(STRANGER.idleFramesPerSecond)} before authentication`,
         'the connection is closed',
-      ],
-      [
+      ]),
+      inner([
         'Headers of a call',
         `${size(http2.HEADERS_SIZE_BYTES_MAX)}, sent or expanded, and ${http2.CONTINUATIONS_MAX} \`CONTINUATION\` frames`,
         'the connection is closed',
-      ],
-      [
+      ]),
+      inner([
         'Large requests that a connection uploads at once',
         size(http2.UPLOADS_BYTES_MAX),
         `the others wait for their window. If a proxy then sends nothing for ${http2.BLOCKED_PINGS} round trips, they are admitted, within the user's share; the rest get \`RESOURCE_EXHAUSTED\` within ${time(http2.BLOCKED_MS_MAX)}`,
-      ],
+      ]),
       [
         'Unread answers on a connection',
         size(http2.UNSENT_BYTES_MAX),
         'further polls end with `RESOURCE_EXHAUSTED`, and their messages lose no attempt',
       ],
-      [
+      inner([
         'Incomplete requests and unread answers on the port',
         size(http2.PORT_HELD_BYTES_MAX),
         `the largest connections of the user that holds most are closed. From ${size(http2.PORT_CROWDED_BYTES)} on, a connection uploads one large request at a time, and may have ${size(http2.OUTPUT_BYTES_MAX)} unread`,
-      ],
-      [
+      ]),
+      inner([
         'Compressed requests that expand at once',
         count(http2.INFLATIONS_MAX),
         'connections are served round-robin',
-      ],
-      [
+      ]),
+      inner([
         'Connections that are silent or in their TLS handshake',
         count(tls.HANDSHAKES_MAX),
         'the oldest is closed',
-      ],
-      [
+      ]),
+      inner([
         'Input of a connection in one turn of the event loop, without sends',
         size(TURN_INPUT_BYTES),
         'the other connections are served first',
-      ],
-      ['Time for the preface', time(http2.PREFACE_MS_MAX), 'the connection is closed'],
-      [
+      ]),
+      inner(['Time for the preface', time(http2.PREFACE_MS_MAX), 'the connection is closed']),
+      inner([
         'Plain text where TLS is required',
         `one refusal, or ${time(grpc.PLAIN_TEXT_MS_MAX)}; the limits before authentication apply, and are counted separately`,
         'the connection is closed',
-      ],
-      [
+      ]),
+      inner([
         `Time to send ${size(http2.TRANSFER_BYTES_MIN)} of a request, or to read as much of an answer`,
         time(http2.TRANSFER_MS_MAX),
         'the call is ended',
-      ],
-      [
+      ]),
+      inner([
         `Silence after a ping, which follows ${time(http2.KEEPALIVE_TIME_MS)} without a frame`,
         time(http2.KEEPALIVE_TIMEOUT_MS),
         'the connection is closed',
-      ],
+      ]),
     ],
   },
 ];

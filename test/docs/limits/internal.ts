@@ -1,5 +1,5 @@
 /**
- * Bounds that are not on the page: batches, caches, timers and formats that no request can exceed, or whose effect a user
+ * Bounds that are on neither page: batches, caches, timers and formats that no request can exceed, or whose effect a user
  * cannot see. By file in src/. The name of an object covers all its members.
  */
 export const INTERNAL: Readonly<Record<string, string>> = {

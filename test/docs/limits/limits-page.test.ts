@@ -1,4 +1,4 @@
-/** docs/limits.md is generated from the constants, and a new limit must be listed there or declared internal. */
+/** The two pages of limits are generated from the constants, and a new limit must be listed there or declared internal. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -7,9 +7,8 @@ import { CLIENT_SECTIONS } from './client-limits.ts';
 import { listed } from './constants.ts';
 import { INTERNAL } from './internal.ts';
 import { OPERATOR_SECTIONS } from './operator-limits.ts';
-import { pageOf } from './page.ts';
+import { innerPageOf, usersPageOf, usersRowsOf } from './page.ts';
 
-const PATH = 'docs/limits.md';
 const SECTIONS = [...CLIENT_SECTIONS, ...OPERATOR_SECTIONS];
 /** The layers that answer clients and operators. */
 const FACING = /^(broker|namesrv|protocol)\//;
@@ -43,13 +42,18 @@ const internal = Object.entries(INTERNAL).flatMap(([file, names]) =>
 );
 const covers = (entry: string, bound: string) => bound === entry || bound.startsWith(`${entry}.`);
 
-test('docs/limits.md says what the constants say', () => {
-  const page = pageOf(SECTIONS);
-  if (process.env['UPDATE'] === '1') writeFileSync(PATH, page);
-  equal(readFileSync(PATH, 'utf8'), page, 'UPDATE=1 writes it again');
-});
+for (const [path, pageOf] of [
+  ['docs/limits.md', usersPageOf],
+  ['docs/internals/limits.md', innerPageOf],
+] as const) {
+  test(`${path} says what the constants say`, () => {
+    const page = pageOf(SECTIONS);
+    if (process.env['UPDATE'] === '1') writeFileSync(path, page);
+    equal(readFileSync(path, 'utf8'), page, 'UPDATE=1 writes it again');
+  });
+}
 
-test('every bound is on the page, or declared internal', () => {
+test('every bound is on a page, or declared internal', () => {
   const isKnown = (bound: string) =>
     listed.has(bound) ||
     listed.has(`${bound}.userMax`) ||
@@ -62,7 +66,7 @@ test('every bound is on the page, or declared internal', () => {
 });
 
 test('every setting that is a maximum is on the page, and the page names only settings', () => {
-  const named = SECTIONS.flatMap(({ rows }) => rows.flatMap(([, , , setting]) => setting ?? []));
+  const named = SECTIONS.flatMap(usersRowsOf).flatMap(([, , , setting]) => setting ?? []);
   const keys = Object.keys(BROKER_SETTINGS.table);
   deepEqual(
     keys.filter((key) => key.endsWith('-max') && !named.includes(key)),

@@ -1,12 +1,19 @@
-/** The form of docs/limits.md. */
+/** The form of docs/limits.md and docs/internals/limits.md. */
 import { GIB, KIB, MIB } from '../../../src/base/sizes.ts';
 
 export type Row = readonly [what: string, value: string, beyond: string, setting?: string];
 
+interface InnerRow {
+  readonly inner: Row;
+}
+
+/** A bound that ordinary use does not reach, or that a client or command handles by itself. It goes to the contributors' page. */
+export const inner = (row: Row): InnerRow => ({ inner: row });
+
 export interface Section {
   readonly title: string;
   readonly text?: string;
-  readonly rows: readonly Row[];
+  readonly rows: readonly (Row | InnerRow)[];
 }
 
 export const count = (value: number): string => value.toLocaleString('en-US');
@@ -26,23 +33,43 @@ export function time(ms: number): string {
   return `${count(ms)} ms`;
 }
 
-const HEAD = `# Limits
+const GENERATED =
+  '<!-- Generated from the constants by test/docs/limits/. To update: UPDATE=1 npm run test:only -- limits-page -->';
 
-<!-- Generated from the constants by test/docs/limits/. To update: UPDATE=1 npm run test:only -- limits-page -->
+const USERS_HEAD = `# Limits
+
+${GENERATED}
 
 Counts apply to one broker group, and connections and memory to one node. Where a setting is named, the value is its default; the
-others are fixed. A refused request changes nothing. "Busy" is a refusal that may be retried. The ranges of all other settings are in
-[configuration](configuration.md), and [quotas](quotas.md) add limits of your own.
+others are fixed. A refused request changes nothing. "Busy" is a refusal that may be retried. [Quotas](quotas.md) add limits of your own,
+and [inner bounds](internals/limits.md) has those of frames, buffers and lists.
 `;
 
-export function pageOf(sections: readonly Section[]): string {
-  const tables = sections.map(({ title, text, rows }) => {
-    const lines = rows.map(([what, value, beyond, setting]) => {
-      const link = setting === undefined ? '' : ` ([\`${setting}\`](configuration.md#${setting}))`;
-      return `| ${what} | ${value}${link} | ${beyond} |\n`;
-    });
-    const lead = text === undefined ? '' : `${text}\n\n`;
-    return `\n## ${title}\n\n${lead}| Limit | Value | Beyond it |\n|---|---|---|\n${lines.join('')}`;
+const INNER_HEAD = `# Inner bounds
+
+${GENERATED}
+
+Ordinary use does not reach these bounds, or a client or command handles them by itself. The sections are those of the users' [limits](../limits.md).
+`;
+
+export const usersRowsOf = ({ rows }: Section): readonly Row[] =>
+  rows.flatMap((row) => ('inner' in row ? [] : [row]));
+
+const innerRowsOf = ({ rows }: Section): readonly Row[] =>
+  rows.flatMap((row) => ('inner' in row ? [row.inner] : []));
+
+export const usersPageOf = (sections: readonly Section[]): string =>
+  USERS_HEAD + sections.map((section) => tableOf(section, usersRowsOf(section))).join('');
+
+export const innerPageOf = (sections: readonly Section[]): string =>
+  INNER_HEAD + sections.map((section) => tableOf(section, innerRowsOf(section))).join('');
+
+function tableOf({ title, text }: Section, rows: readonly Row[]): string {
+  if (rows.length === 0) return '';
+  const lines = rows.map(([what, value, beyond, setting]) => {
+    const link = setting === undefined ? '' : ` ([\`${setting}\`](configuration.md#${setting}))`;
+    return `| ${what} | ${value}${link} | ${beyond} |\n`;
   });
-  return HEAD + tables.join('');
+  const lead = text === undefined ? '' : `${text}\n\n`;
+  return `\n## ${title}\n\n${lead}| Limit | Value | Beyond it |\n|---|---|---|\n${lines.join('')}`;
 }

@@ -6,7 +6,7 @@ import { RECORDING, runScript } from '../../compat/remoting-script.ts';
 import { owning } from '../helpers/owner.ts';
 import { TestCluster } from '../helpers/test-cluster.ts';
 
-/** By step: the part of RocketMQ's line that differs, and ours. docs/protocol/conformance.md gives the reasons. */
+/** By step: the part of RocketMQ's line that differs, and ours. docs/internals/conformance.md gives the reasons. */
 const DIFFERENCES: Readonly<Record<string, readonly [theirs: string | RegExp, ours: string]>> = {
   'missing field': ['1', '29'],
   'send back an unknown offset': ['1', '29'],

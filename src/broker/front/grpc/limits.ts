@@ -1,4 +1,4 @@
-/** Bounds and times of the RocketMQ 5 endpoint; docs/protocol/grpc-v2.md describes their effect on clients. HTTP/2 has its own in rpc/http2/. */
+/** Bounds and times of the RocketMQ 5 endpoint; docs/internals/grpc.md describes their effect on clients. HTTP/2 has its own in rpc/http2/. */
 import type { Bound } from '../../../base/shares.ts';
 import { KIB, MIB } from '../../../base/sizes.ts';
 

@@ -1,4 +1,4 @@
-/** Which bodies each official client reads, as its source shows (docs/protocol/compression.md). */
+/** Which bodies each official client reads, as its source shows (docs/internals/grpc.md). */
 import { MIB } from '../../../base/sizes.ts';
 import { compressionOf } from '../../../protocol/compression/compressed-body.ts';
 import type { WireMessage } from '../../../protocol/grpc-v2/types.ts';

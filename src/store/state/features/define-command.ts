@@ -1,7 +1,7 @@
 /**
  * The form of a command: one declaration says its fields, since which feature level it exists, what it does
  * to the tables, and what of its result all replicas compare. A feature declares its commands in its own
- * folder and names them in commands.ts; docs/compatibility.md has the steps.
+ * folder and names them in commands.ts; docs/internals/features.md has the steps.
  */
 
 import type { Local, LogIndex, PhysicalOffset, Shown } from '../../../base/units.ts';

@@ -2,7 +2,7 @@
  * The form of a table: one declaration says its key prefix, its columns, whether snapshots carry its rows, whether
  * replicas compare them, and whether they go with a topic. Snapshot, digest, purge and the page of formats follow
  * from it. A feature declares its tables in its own folder and names them in table-forms.ts;
- * docs/compatibility.md has the steps.
+ * docs/internals/features.md has the steps.
  */
 import { assert } from '../../../base/assert.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';

@@ -35,7 +35,7 @@ interface Asked {
 
 /**
  * RocketMQ 4 tools send a query to each broker name of a route and show all results. A broker group has two names there
- * (docs/protocol/remoting.md), and both nodes forward the query to the leader. To avoid duplicates, only the first of
+ * (docs/internals/classic.md), and both nodes forward the query to the leader. To avoid duplicates, only the first of
  * them gets results. It need not be the leader: right after an election, neither may be.
  *
  * Invariant: `#asked` is ordered by time and bounded by `sameQuestionsMax`.
