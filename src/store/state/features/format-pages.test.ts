@@ -79,7 +79,7 @@ const tables: Generated = {
 };
 
 const levels: Generated = {
-  page: 'docs/compatibility.md',
+  page: 'docs/internals/features.md',
   name: 'feature levels',
   lines: [
     '| Level | Since version | Brings |',

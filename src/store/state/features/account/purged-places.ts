@@ -101,7 +101,7 @@ const lossesMendFormat = commandFormat(
 );
 
 export const lossesMend = defineCommand(lossesMendFormat, {
-  summary: 'records how many messages of a purge were put back',
+  summary: 'records how many messages of a purge were replayed',
   apply: (tables, { losses }): { readonly kind: 'lossesMend' } => {
     for (const loss of losses) tables.losses.mend(loss);
     return { kind: 'lossesMend' };
