@@ -175,6 +175,19 @@ test('values reach the servers', { skip }, () => {
   equal(broker.namesrv.at(-1), 'pay-namesrv-2.pay-namesrv:9876');
 });
 
+test('tls.crl reaches both servers, and the setting tls-crl overrides it', { skip }, () => {
+  const listsWith = (values: object) => {
+    const { broker, namesrv } = settingsWith(values);
+    return [broker['tls-crl'], namesrv['tls-crl']];
+  };
+  const [tls, path] = [{ crl: 'ca.crl' }, '/etc/mq-raft-tls/ca.crl'];
+  deepEqual(listsWith({}), [null, null]);
+  deepEqual(listsWith({ tls }), [path, path]);
+  const own = { tls, broker: { settings: { 'tls-crl': '/data/large.crl' } } };
+  deepEqual(listsWith(own), ['/data/large.crl', path]);
+  equal(template(own).stdout.match(/_TLS_CRL/g)?.length, 1);
+});
+
 test('each step from an open cluster to a secure one is a valid configuration', { skip }, () => {
   const open = ['--values', `${CHART}/values-open.yaml`];
   for (const clientAuth of ['optional', 'nodes']) {
@@ -189,6 +202,9 @@ test('values that are misspelt or would open the cluster unnoticed are refused',
     [{ acess: { mode: 'enforce' } }, /acess/],
     [{ access: { mode: 'enforced' } }, /mode/],
     [{ tls: { secret: '' } }, /need the certificates/],
+    [{ tls: { mode: 'permissive', clientAuth: 'off', secret: '', crl: 'ca.crl' } }, /names a key/],
+    [{ tls: { crl: '/etc/ca.crl' } }, /crl/],
+    [{ oidc: { ca: 'company' } }, /oidc/],
     [{ broker: { replicas: 1 } }, /replicas/],
     [{ groups: [{ id: 'broker-b', replicas: 1 }] }, /replicas/],
     [{ groups: [{ id: 'broker-a' }] }, /broker-a is taken/],

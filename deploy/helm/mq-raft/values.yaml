@@ -33,6 +33,12 @@ tls:
   clientAuth: nodes
   # Holds ca.crt, broker.pem and namesrv.pem. Empty: no certificates.
   secret: mq-raft-tls
+  # A further key of that secret, such as ca.crl: revocation lists for brokers and name servers. Empty: none.
+  crl: ""
+
+oidc:
+  # A ConfigMap with ca.crt: a private authority of the identity provider. Brokers read it at their start. Empty: none.
+  caConfigMap: ""
 
 # The group stores the three modes above as its requirement, so that no later pod can be laxer.
 requireSecurity: true

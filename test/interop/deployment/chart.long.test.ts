@@ -1,60 +1,35 @@
 /** The chart on a real API server, with the real StatefulSet controller and scheduler. No kubelet runs, so no pod starts. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { localShell, type Shell } from '../../docs/run-blocks.ts';
-import { condaTool, whyNot } from '../helpers/conda-tools.ts';
+import type { PodSpec } from '../../pods.ts';
+import { whyNot } from '../helpers/conda-tools.ts';
 import { aWorkingDirectory, CommandProcess } from '../helpers/dev-process.ts';
 import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../helpers/owner.ts';
 import { reservePorts } from '../helpers/port-block.ts';
-import { waitFor } from '../helpers/test-cluster.ts';
+import { controlPlanePrograms, startControlPlane, until } from './control-plane.ts';
 
 const RELEASED = '3fbae404';
 const ZONES = ['a', 'b', 'c'];
 const PAGE = readFileSync('docs/operations/deploy.md', 'utf8');
 
 async function startKubernetes(owner: Owner): Promise<{ sh: Shell; cwd: string }> {
-  const bin = condaTool('kubernetes', 'kubernetes-server', 'kubernetes-client', 'etcd');
+  const bin = controlPlanePrograms();
   const cwd = aWorkingDirectory(owner);
-  const [client, peer, api] = (await reservePorts(3)).map((port) => `127.0.0.1:${port}`);
   const local = localShell(owner, cwd, { KUBECONFIG: join(cwd, 'config') });
   const sh: Shell = (line, exit) => local(`PATH=${bin}:$PATH; ${line}`, exit);
-  const serve = (program: string, flags: string) =>
-    new CommandProcess(owner, cwd, flags.split(/\s+/), [join(bin, program)]);
-  symlinkSync(resolve('deploy'), join(cwd, 'deploy'));
-  writeFileSync(join(cwd, 'tokens.csv'), 'test-token,admin,admin,system:masters\n');
-  await sh(`openssl genrsa -out accounts.key 2048
-    kubectl config set-cluster test --server https://${api} --certificate-authority certs/apiserver.crt
-    kubectl config set-credentials admin --token test-token
-    kubectl config set-context test --cluster test --user admin && kubectl config use-context test`);
-  serve(
-    'etcd',
-    `--data-dir etcd --listen-client-urls http://${client} --advertise-client-urls http://${client}
-    --listen-peer-urls http://${peer} --initial-advertise-peer-urls http://${peer} --initial-cluster default=http://${peer}`,
-  );
-  serve(
-    'kube-apiserver',
-    `--etcd-servers http://${client} --bind-address 127.0.0.1 --advertise-address 127.0.0.1
-    --secure-port ${api?.split(':')[1]} --cert-dir certs --token-auth-file tokens.csv --endpoint-reconciler-type none
-    --service-account-key-file accounts.key --service-account-signing-key-file accounts.key --service-account-issuer test
-    --service-cluster-ip-range 10.96.0.0/16 --disable-admission-plugins ServiceAccount,TaintNodesByCondition`,
-  );
-  await until(sh, 'kubectl get --raw /readyz --request-timeout 2s', /^ok/);
-  const common = '--kubeconfig config --secure-port 0 --leader-elect=false';
-  serve(
-    'kube-controller-manager',
-    `${common} --controllers statefulset,deployment,replicaset,persistentvolume-binder`,
-  );
-  serve('kube-scheduler', common);
-  return { sh, cwd };
-}
-
-function until(sh: Shell, line: string, wanted: RegExp): Promise<string> {
-  return waitFor(`${wanted} from ${line}`, async () => {
-    const output = await sh(`${line} || true`);
-    return wanted.test(output) ? output : null;
+  await startControlPlane({
+    sh,
+    cwd,
+    serve: async (program, flags) =>
+      new CommandProcess(owner, cwd, flags.split(/\s+/), [join(bin, program)]),
+    host: '127.0.0.1',
+    ports: await reservePorts(3),
+    controllers: 'statefulset,deployment,replicaset,persistentvolume-binder',
   });
+  return { sh, cwd };
 }
 
 /** Zone a has most of the machines, so only a rule spreads the pods. */
@@ -126,6 +101,30 @@ async function installsRestricted(sh: Shell, cwd: string): Promise<void> {
   await until(sh, placed, /^mq-raft-archive-\S+ +[abc]-\d$/m);
 }
 
+/** Without a kubelet no pod gets ready, so none is replaced: these values need an installation of their own. */
+async function mountsCompanyFiles(sh: Shell): Promise<void> {
+  await sh(`kubectl create namespace company &&
+    kubectl label namespace company pod-security.kubernetes.io/enforce=restricted &&
+    helm install mq-raft deploy/helm/mq-raft -n company --set groupCount=2,tls.crl=ca.crl,oidc.caConfigMap=sso`);
+  const specOf = async (pod: string): Promise<PodSpec> =>
+    JSON.parse(await until(sh, `kubectl get pod ${pod} -n company -o jsonpath={.spec}`, /^\{/));
+  const volumeWith = ({ containers, volumes }: PodSpec, path = '') => {
+    const mount = containers[0].volumeMounts.find(({ mountPath }) => mountPath === dirname(path));
+    return JSON.stringify(volumes.find(({ name }) => name === mount?.name) ?? null);
+  };
+  const namesrv = await specOf('mq-raft-namesrv-0');
+  const list = namesrv.containers[0].command.join(' ').match(/--tls-crl=(\S+\/ca\.crl)/)?.[1];
+  match(volumeWith(namesrv, list), /"secretName":"mq-raft-tls"/);
+  for (const pod of ['mq-raft-0', 'mq-raft-broker-b-0']) {
+    const spec = await specOf(pod);
+    const variable = (key: string) =>
+      spec.containers[0].env?.find(({ name }) => name === key)?.value;
+    equal(variable('MQ_RAFT_BROKER_TLS_CRL'), list);
+    match(volumeWith(spec, list), /"secretName":"mq-raft-tls"/);
+    match(volumeWith(spec, variable('NODE_EXTRA_CA_CERTS')), /"path":"ca.crt".*"name":"sso"/);
+  }
+}
+
 /** The released manifests are refused by "restricted", which shows that the check above can fail. */
 async function takesOver(sh: Shell): Promise<void> {
   await sh(`mkdir old && git -C ${resolve('.')} archive ${RELEASED} deploy | tar -x -C old`);
@@ -150,6 +149,9 @@ async function takesOver(sh: Shell): Promise<void> {
     'kubectl create namespace older && helm install mq-raft old/deploy/helm/mq-raft -n older',
   );
   await sh('helm upgrade mq-raft deploy/helm/mq-raft -n older --reuse-values');
+  await sh(
+    'helm upgrade mq-raft deploy/helm/mq-raft -n older --reuse-values --set tls.crl=ca.crl,oidc.caConfigMap=sso',
+  );
 }
 
 test(
@@ -159,6 +161,7 @@ test(
     owning(async (owner) => {
       const { sh, cwd } = await startKubernetes(owner);
       await installsRestricted(sh, cwd);
+      await mountsCompanyFiles(sh);
       await takesOver(sh);
     }, LONG_BODY_TIMEOUT_MS),
 );

@@ -9,7 +9,8 @@
 {{- $values := (index . 0).Values }}{{ $server := index . 1 }}{{ $app := index . 2 }}
 {{- if and (not $values.tls.secret) (or (eq $values.tls.mode "required") (ne $values.tls.clientAuth "off")) }}
 {{- fail "tls.mode and tls.clientAuth need the certificates of tls.secret" }}
-{{- end -}}
+{{- end }}
+{{- if and $values.tls.crl (not $values.tls.secret) }}{{ fail "tls.crl names a key of tls.secret, which is empty" }}{{ end -}}
 # Makes the pod's pause container the init process. As process 1 a server would miss an early SIGTERM, and
 # could not kill itself when its disk hangs.
 shareProcessNamespace: true

@@ -1,4 +1,4 @@
-{{- $groups := include "mq-raft.groups" . | fromJsonArray -}}
+{{- $groups := include "mq-raft.groups" . | fromJsonArray }}{{ $oidcCa := (.Values.oidc | default dict).caConfigMap -}}
 # Clients connect here, and are told the names of the pods.
 apiVersion: v1
 kind: Service
@@ -56,6 +56,9 @@ spec:
       # Longer than drain and stop-grace-seconds together.
       terminationGracePeriodSeconds: 120
       {{- include "mq-raft.pod" (list $ $broker $name) | nindent 6 }}
+        {{- with $oidcCa }}
+        - { name: oidc-ca, configMap: { name: {{ quote . }}, items: [{ key: ca.crt, path: ca.crt }] } }
+        {{- end }}
       containers:
         - name: broker
           {{- include "mq-raft.container" $ | nindent 10 }}
@@ -103,6 +106,12 @@ spec:
             - { name: MQ_RAFT_BROKER_TLS_KEY, value: /etc/mq-raft-tls/broker.pem }
             - { name: MQ_RAFT_BROKER_TLS_CA, value: /etc/mq-raft-tls/ca.crt }
             {{- end }}
+            {{- if and $.Values.tls.crl (not (hasKey $broker.settings "tls-crl")) }}
+            - { name: MQ_RAFT_BROKER_TLS_CRL, value: /etc/mq-raft-tls/{{ $.Values.tls.crl }} }
+            {{- end }}
+            {{- if $oidcCa }}
+            - { name: NODE_EXTRA_CA_CERTS, value: /etc/mq-raft-oidc/ca.crt }
+            {{- end }}
             {{- /* Before that, some servers may still lack their certificates. */}}
             {{- if or (eq $.Values.tls.mode "required") (eq $.Values.tls.clientAuth "nodes") }}
             - { name: MQ_RAFT_CA, value: /etc/mq-raft-tls/ca.crt }
@@ -141,6 +150,9 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             {{- include "mq-raft.secretMounts" $ | nindent 12 }}
+            {{- if $oidcCa }}
+            - { name: oidc-ca, mountPath: /etc/mq-raft-oidc, readOnly: true }
+            {{- end }}
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

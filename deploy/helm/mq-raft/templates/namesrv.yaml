@@ -37,6 +37,9 @@ spec:
             - --tls-key=/etc/mq-raft-tls/namesrv.pem
             - --tls-ca=/etc/mq-raft-tls/ca.crt
             {{- end }}
+            {{- with .Values.tls.crl }}
+            - --tls-crl=/etc/mq-raft-tls/{{ . }}
+            {{- end }}
           volumeMounts:
             {{- include "mq-raft.secretMounts" . | nindent 12 }}
           ports: [{ name: namesrv, containerPort: 9876 }]
