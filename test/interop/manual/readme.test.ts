@@ -1,33 +1,25 @@
-/** The README's transcript is what a real cluster prints. UPDATE=1 rewrites it. */
+/** The README's transcript is what a real cluster prints, and its program runs. UPDATE=1 rewrites the transcript. */
 import { deepEqual } from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { blocksRunBy, localShell, pageTests } from '../../docs/run-blocks.ts';
 import { wordsOf } from '../../transcript/task-shell.ts';
-import {
-  aBasePort,
-  aWorkingDirectory,
-  CommandProcess,
-  DevProcess,
-} from '../helpers/dev-process.ts';
-import { waitFor } from '../helpers/test-cluster.ts';
+import { aBasePort, aWorkingDirectory, DevProcess } from '../helpers/dev-process.ts';
+import { startExample } from '../helpers/example.ts';
 
 const PAGE = 'README.md';
-/** A checksum may happen to have no digit. */
-const stable = (text: string) => wordsOf(text.replaceAll(/\b[a-f]{8,}\b/g, '0'));
 
 pageTests(import.meta.url)(PAGE, null, async (owner, runNext) => {
   const cwd = aWorkingDirectory(owner);
-  // Without a terminal, --restart-nodes takes the place of the Enter key.
-  const args = ['dev', '--json', '--restart-nodes', '--base-port', String(await aBasePort())];
-  const dev = await DevProcess.of(owner, new CommandProcess(owner, cwd, args));
+  const dev = await DevProcess.start(owner, cwd, '--base-port', String(await aBasePort()));
   const shell = localShell(owner, cwd, { LEADER_PID: String(dev.leader.pid) });
-  const isReadyAgain = async () => {
-    await dev.command.written('stderr', /runs again/);
-    return (await fetch(`http://${dev.leader.http}/readyz`)).ok || null;
-  };
-  const printed = await runNext(async (line, exit) => {
-    if (line.includes('verify')) await waitFor('the killed node', isReadyAgain);
-    // Standard error has progress lines, which depend on timing.
-    return shell(`${line} 2>errors || { cat errors; false; }`, exit);
-  });
-  deepEqual(stable(printed), stable(blocksRunBy(import.meta.url, PAGE)[0]?.body ?? ''));
+  // Standard error has progress lines, which depend on timing.
+  const printed = await runNext((line, exit) =>
+    shell(`${line} 2>errors || { cat errors; false; }`, exit),
+  );
+  deepEqual(wordsOf(printed), wordsOf(blocksRunBy(import.meta.url, PAGE)[0]?.body ?? ''));
+
+  const endpoints = `${dev.line.nodes[0]!.grpc};${dev.line.nodes[1]!.grpc}`;
+  const [, text = ''] = /^```ts\n(.*?)^```$/ms.exec(readFileSync(PAGE, 'utf8')) ?? [];
+  const program = startExample(owner, text.replace(/(?<=connect\(')[^']+/, endpoints));
+  for (const line of [/^debit 5$/m, /^credit 5$/m]) await program.written('stdout', line);
 });

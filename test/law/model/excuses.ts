@@ -104,7 +104,7 @@ export const EXCUSES = {
   // Dead letters
   seemedAlone: {
     when: 'its consumer died or lost a connection, and had nothing else from its broker group',
-    row: 'that it had alone from its broker group',
+    row: 'held no other message from that broker group',
     detail: 'even if the consumer lives on',
   },
 
@@ -135,7 +135,7 @@ export const EXCUSES = {
     detail: 'passes new ones on',
   },
   goneBeforeLookUp: { when: 'it was no longer stored', row: 'of a stored message finds it' },
-  lookUpFailed: { when: 'the look-up failed in its broker group', row: 'says what it left out' },
+  lookUpFailed: { when: 'the look-up failed in its broker group', row: 'say what is missing' },
   takenUnfinished: { when: 'a decision took it before it was finished', row: 'left by a decision' },
 
   // Lag and counts
