@@ -57,11 +57,11 @@ export class Feed {
   fill(source: Source, wantedCount: number, countMin: number): void {
     const openMax = { nothing: 1, some: POLLS.openMin, all: POLLS.openMax }[source.last];
     const shareCount = Math.ceil(wantedCount / Math.min(openMax, POLLS.openMin));
-    const count = Math.min(Math.max(shareCount, countMin), wantedCount, this.#countMax);
-    while (
-      source.openCount === 0 ||
-      (source.openCount < openMax && source.askedCount + count <= wantedCount)
-    ) {
+    const fullCount = Math.min(Math.max(shareCount, countMin), wantedCount, this.#countMax);
+    while (source.openCount < openMax) {
+      // The room may have shrunk since the open polls began. Without a second poll, a message waits for a round trip.
+      const count = Math.min(fullCount, wantedCount - source.askedCount);
+      if (count < Math.max(Math.min(countMin, fullCount), fullCount / 2)) break;
       const poll = this.#poll(source, count).finally(() => this.#polls.delete(poll));
       this.#polls.add(poll);
     }

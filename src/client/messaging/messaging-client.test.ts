@@ -204,6 +204,18 @@ test('a consumer polls the leaders of all broker groups, and acknowledges a turn
   );
 });
 
+test('a busy consumer keeps two polls open, also for an odd number of messages', async () => {
+  const { clock, mq, polls } = scene();
+  mq.consume({ topic: 't', group: 'g', concurrency: 200 }, () => {});
+  await clock.advanceSettling(0);
+  polls[0]?.give(1);
+  await clock.advanceSettling(0);
+  deepEqual(
+    polls.map(({ count }) => count),
+    [200, 101, 100],
+  );
+});
+
 test('a slow consumer polls for no more than it has handlers free', async () => {
   const { clock, mq, polls } = scene();
   mq.consume({ topic: 't', group: 'g', concurrency: 4 }, () => new Promise(() => {}));
