@@ -15,6 +15,7 @@ import type {
 import type { MixedSubscription } from '../../src/broker/group/core/consume/subscriptions.ts';
 import { LeaderTime } from '../../src/broker/group/core/leader/leader-time.ts';
 import type { CapacityUsage } from '../../src/broker/group/core/metadata/capacity.ts';
+import type { FullGroup } from '../../src/broker/group/messaging/pop/receive-message.ts';
 import type { SharedClientId } from '../../src/broker/group/messaging/pull/group-members.ts';
 import { BrokerCallFailure } from '../../src/client/broker-call-client.ts';
 import type { Clock } from '../../src/io/clock.ts';
@@ -93,6 +94,7 @@ export class AdminGroup {
   capacityUsage: readonly CapacityUsage[] = [];
   mixedSubscriptions: readonly MixedSubscription[] = [];
   sharedClientIds: readonly SharedClientId[] = [];
+  fullGroups: readonly FullGroup[] = [];
   /** Of each wall clock; a change is a jump. */
   readonly clockAheadMs = new Map<NodeId, number>();
   brokerGroups: BrokerGroups | null = null;
@@ -151,6 +153,7 @@ export class AdminGroup {
       standbyReport: () => this.standbyReportOf(nodeId),
       capacityUsage: () => this.capacityUsage,
       mixedSubscriptions: () => this.mixedSubscriptions,
+      fullGroups: () => this.fullGroups,
       sharedClientIds: () => this.sharedClientIds,
       randomBytes: (count) => new Uint8Array(count).fill(++drawn),
     });

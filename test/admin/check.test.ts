@@ -22,6 +22,13 @@ test('consumers that share a client id cause a warning', async (t) => {
   deepEqual(await findingsOf(admins), ['warning uniqueClientIds']);
 });
 
+test('a consumer group with too many messages in flight causes a warning', async (t) => {
+  const admins = await AdminGroup.started();
+  t.after(() => admins.stopAll());
+  admins.fullGroups = [{ group: 'billing', topic: 'orders' }];
+  deepEqual(await findingsOf(admins), ['warning inFlightRoom']);
+});
+
 test('a node that was added and has not started yet fails no check', async (t) => {
   const admins = await AdminGroup.started();
   t.after(() => admins.stopAll());

@@ -92,6 +92,7 @@ export async function openBroker(
     readonly windowBounds?: DedupWindowBounds;
     readonly kv?: KvStore;
     readonly entryWorkMax?: number;
+    readonly inFlightCountMax?: number;
     readonly onCapacityRefusal?: (refusal: CapacityRefusal) => void;
     readonly expander?: Expander;
     readonly retentionBounds?: RetentionBounds;

@@ -84,6 +84,7 @@ function planned({ replica }: Fixture, hasForgotten: boolean): readonly string[]
   const [topic, group] = [state.topic(TOPIC)!, state.group(GROUP)!]; // both are there
   const open = {
     isDeadLetterTopic: false,
+    inFlightCountMax: Infinity,
     isLocked: () => false,
     comingEnd: () => 0,
     orderedEnds: new Map(),

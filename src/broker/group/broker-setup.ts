@@ -10,6 +10,7 @@ import { type BrokerGroups, NO_BROKER_GROUPS } from '../common/broker-groups.ts'
 import type { BrokerCounters } from '../common/counters.ts';
 import type { ForwardTransport } from '../common/forward-transport.ts';
 import type { AskFront } from '../common/front-requests.ts';
+import { CONSUME_LIMITS } from '../common/limits/consume.ts';
 import { RETENTION } from '../common/limits/retention.ts';
 import { type Expander, ReadableBodies } from '../common/readable-bodies.ts';
 import type { SurvivorPort } from './admin/fail-over/survivor.ts';
@@ -87,6 +88,7 @@ export interface BrokerOptions {
   /** An override for simulations, which have few queues. */
   readonly retentionQueuesPerEntryMax?: number;
   readonly entryWorkMax?: number;
+  readonly inFlightCountMax?: number;
   /** Reaches clients that are connected to other nodes. Default: only those at this node. */
   readonly transport?: ForwardTransport;
   /** Default: bodies are decompressed on this thread. */
@@ -139,6 +141,7 @@ export function openContext(
     groupId: replica.status().groupId,
     state,
     entryWorkMax: options.entryWorkMax ?? ENTRY_WORK_MAX,
+    inFlightCountMax: options.inFlightCountMax ?? CONSUME_LIMITS.inFlightCountMax,
     clock,
     time,
     proposer,

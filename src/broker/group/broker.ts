@@ -57,6 +57,7 @@ import { LiteTopics } from './messaging/lite/lite-topics.ts';
 import { KeyRegister } from './messaging/once/key-register.ts';
 import { consumeHandlers } from './messaging/pop/handlers.ts';
 import { InvisibilityRenewer } from './messaging/pop/invisibility-renewer.ts';
+import type { FullGroup } from './messaging/pop/receive-message.ts';
 import { ReceiveMessage } from './messaging/pop/receive-message.ts';
 import { Claims } from './messaging/produce/claims.ts';
 import { produceHandlers } from './messaging/produce/handlers.ts';
@@ -273,6 +274,10 @@ export class Broker {
   /** Consumer groups whose members have different filters. Known only to the leader. */
   mixedSubscriptions(): readonly MixedSubscription[] {
     return this.#context.subscriptions.mixed();
+  }
+
+  fullGroups(): readonly FullGroup[] {
+    return this.#receive.fullGroups();
   }
 
   sharedClientIds(): readonly SharedClientId[] {

@@ -71,6 +71,7 @@ export function startAdmin(
     archiveLag: () => broker.archive.lag(),
     capacityUsage: () => broker.capacity.usage(),
     sharedClientIds: () => broker.sharedClientIds(),
+    fullGroups: () => broker.fullGroups(),
     mixedSubscriptions: () => broker.mixedSubscriptions(),
   });
   security.onChange(() => {

@@ -75,6 +75,9 @@ export const healthZh: Readonly<Record<keyof typeof HEALTH, string>> = {
   needsUniqueClientIds: '每个客户端的 ID 唯一：ID 相同的客户端会收到相同的消息',
   setInstanceName:
     '请为每个客户端设置唯一的 instanceName。`mq-raft group describe` 会列出它们的地址',
+  inFlightFull: '消费者组 {group} 未确认的消息过多，收不到 {topic} 的新消息',
+  needsInFlightRoom: '一个主题中未确认或等待重试的消息少于 {count} 条',
+  mendFailingConsumer: '请查明消费者失败或不确认的原因。其中一些消息完成后，新消息会继续投递',
   needsSameFilters: '同一组的所有成员对同一主题使用相同的过滤条件',
   separateFilters:
     '请完成发布，或为每种过滤条件使用单独的消费者组：消息不会漏掉，但这些成员会互相等待',

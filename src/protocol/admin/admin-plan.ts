@@ -165,6 +165,7 @@ export const CHECK_IDS = [
   'archive',
   'uniqueClientIds',
   'consumersBack',
+  'inFlightRoom',
   // Checks of the whole cluster, which its asker makes (client/cluster-checks.ts). They are never sent.
   'groupsAnswer',
   'nameServersAnswer',

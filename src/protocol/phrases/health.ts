@@ -78,6 +78,11 @@ export const HEALTH = {
     'a unique id for each client: clients that share an id receive the same messages',
   setInstanceName:
     'give each client a unique instanceName. `mq-raft group describe` shows their addresses',
+  inFlightFull:
+    'consumer group {group} gets no new message of {topic}, because too many are in flight',
+  needsInFlightRoom: 'fewer than {count} messages of a topic are in flight or wait for a retry',
+  mendFailingConsumer:
+    'find why its consumers fail or do not acknowledge. New messages follow as soon as some of those are finished',
   needsSameFilters: 'all members of a consumer group have the same filter for a topic',
   separateFilters:
     'finish the deployment, or give each filter a consumer group of its own: no message is skipped, but these members wait for each other',

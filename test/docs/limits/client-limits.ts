@@ -234,6 +234,11 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         `${count(CONSUME.handlesPerAckMax)}; classic bitmaps of ${count(CLASSIC.ackBitmapsLengthMax)} characters`,
         'refused',
       ]),
+      [
+        'Messages of a topic in flight or waiting for a retry, for one consumer group in one broker group',
+        count(CONSUME.inFlightCountMax),
+        'retries go on, new messages wait, and `check` warns',
+      ],
       ['Client id', `${count(NAME.clientIdLengthMax)} characters`, 'refused'],
       [
         'Silence of a pulling member',

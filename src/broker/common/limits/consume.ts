@@ -16,6 +16,11 @@ export const CONSUME_LIMITS = {
   invisibleMsMax: 12 * 60 * 60 * 1_000,
   waitMsMax: 60_000,
   handlesPerAckMax: 1024,
+  /**
+   * Deliveries of one topic to one consumer group, including those that wait for a retry. Every replica holds them in memory, and a
+   * reset or deletion ends them in one entry, which must take less than an election timeout (ADR-3).
+   */
+  inFlightCountMax: 100_000,
   tagsPerFilterMax: 128,
   /** Queue units that one poll scans before it saves its progress in the log. */
   scannedUnitsMax: 4_096,

@@ -19,6 +19,7 @@ import type { MixedSubscription } from '../core/consume/subscriptions.ts';
 import type { LeaderTime } from '../core/leader/leader-time.ts';
 import type { CapacityUsage } from '../core/metadata/capacity.ts';
 import type { Settings } from '../core/metadata/settings.ts';
+import type { FullGroup } from '../messaging/pop/receive-message.ts';
 import type { SharedClientId } from '../messaging/pull/group-members.ts';
 import type { WholeOutlook } from '../messaging/retention/outlook-scan.ts';
 
@@ -88,6 +89,7 @@ export interface AdminOptions {
   /** Consumer groups whose members poll with different filters. */
   readonly mixedSubscriptions: () => readonly MixedSubscription[];
   readonly sharedClientIds?: () => readonly SharedClientId[];
+  readonly fullGroups?: () => readonly FullGroup[];
   readonly outlook?: () => Promise<WholeOutlook>;
   readonly catalogueHealth?: () => CatalogueHealth;
   readonly standbyReport?: () => StandbyReport | null;

@@ -9,10 +9,12 @@ import { type Pause, pausedPhrase } from '../../../protocol/admin/pause.ts';
 import { joined, verbatim, type Worded, worded } from '../../../protocol/failures/reasons.ts';
 import type { ArchiveLag } from '../../../protocol/requests/archive.ts';
 import type { StandbyReport } from '../../../protocol/requests/standby.ts';
+import { CONSUME_LIMITS } from '../../common/limits/consume.ts';
 import { CAPACITY } from '../../common/limits/metadata.ts';
 import { quoted } from '../../common/names.ts';
 import type { MixedSubscription, Subscriber } from '../core/consume/subscriptions.ts';
 import type { CapacityUsage } from '../core/metadata/capacity.ts';
+import type { FullGroup } from '../messaging/pop/receive-message.ts';
 import type { SharedClientId } from '../messaging/pull/group-members.ts';
 import type { CatalogueHealth } from './admin-ports.ts';
 import { MIXED_SUBSCRIPTIONS_TOLD_MAX } from './limits.ts';
@@ -47,6 +49,7 @@ export interface ClientProblem {
   readonly standbys?: StandbyReport | null | undefined;
   readonly archive?: ArchiveLag | null | undefined;
   readonly sharedClientIds: readonly SharedClientId[];
+  readonly fullGroups: readonly FullGroup[];
   /** New pull consumers are sent back since a restore. */
   readonly rewindsUnknown: boolean;
   readonly retention: readonly Check[];
@@ -100,6 +103,7 @@ export function examine(
     ...problems.usages.map(capacityCheck),
     sameSecurityCheck(healths),
     problems.sharedClientIds.length > 0 ? clientIdsCheck(problems.sharedClientIds) : null,
+    problems.fullGroups.length > 0 ? inFlightCheck(problems.fullGroups) : null,
     problems.rewindsUnknown ? rewindsCheck() : null,
     certificateCheck(healths),
     keyCheck(healths, leader.nowMs),
@@ -265,6 +269,14 @@ function clientIdsCheck(shared: readonly SharedClientId[]): Check {
     ),
     limit: worded('needsUniqueClientIds'),
     remedy: worded('setInstanceName'),
+  });
+}
+
+function inFlightCheck(full: readonly FullGroup[]): Check {
+  return checkOf('inFlightRoom', 'warning', {
+    observed: firstOf(full, ({ group, topic }) => worded('inFlightFull', { group, topic })),
+    limit: worded('needsInFlightRoom', { count: CONSUME_LIMITS.inFlightCountMax }),
+    remedy: worded('mendFailingConsumer'),
   });
 }
 

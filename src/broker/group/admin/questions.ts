@@ -13,6 +13,7 @@ import type {
   JoinRequest,
 } from '../../../protocol/admin/admin.ts';
 import { adminError } from '../../../protocol/failures/errors.ts';
+import { LEVEL_OF } from '../../../protocol/level-of.ts';
 import type { AnswerOf, RequestOf } from '../../../protocol/requests/define-request.ts';
 import { locationOf } from '../../../protocol/requests/sites.ts';
 import { stallOf } from '../../../replica/two-site-stall.ts';
@@ -87,6 +88,7 @@ export function questionHandlers(
         const { parkedCount } = transactionCounts(replica);
         const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };
         const isRoomShort = (options.diskRoom()?.level ?? 'ok') !== 'ok';
+        const knowsNewChecks = replica.state.featureLevel >= LEVEL_OF.deliveryRanges;
         const report = examine(view, answers, own, {
           mixed: mixedSubscriptions(),
           parkedCount,
@@ -96,6 +98,7 @@ export function questionHandlers(
           archive: options.archiveLag?.(),
           usages: options.capacityUsage(),
           sharedClientIds: options.sharedClientIds?.() ?? [],
+          fullGroups: knowsNewChecks ? (options.fullGroups?.() ?? []) : [],
           rewindsUnknown: rewindsUnknown(replica.state),
           retention: outlook ? retentionChecks(outlook, own.nowMs, isRoomShort) : [],
         });

@@ -38,6 +38,8 @@ export interface GroupContext extends LimitsInForce, WaitingConsumers {
   readonly state: DerivedState;
   /** The bound for one step of a purge or deletion (leader/stepwise-removal.ts). */
   readonly entryWorkMax: number;
+  /** See `CONSUME_LIMITS`. */
+  readonly inFlightCountMax: number;
   readonly settings: Settings;
   readonly clock: Clock;
   readonly time: LeaderTime;

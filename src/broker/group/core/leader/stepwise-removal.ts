@@ -128,7 +128,11 @@ function* partsOf(
 ): Generator<readonly string[]> {
   let [from, work] = [0, 0];
   for (const [at, name] of names.entries()) {
-    const own = LEAVE_WORK.pair + LEAVE_WORK.queue * (state.topic(topicOf(name))?.queueCount ?? 0);
+    const topic = topicOf(name);
+    const own =
+      LEAVE_WORK.pair +
+      LEAVE_WORK.queue * (state.topic(topic)?.queueCount ?? 0) +
+      WORK.delivery * state.tables.consumerOffsets.inFlightCountOf(state.topicNumber(topic));
     if (at > from && work + own > entryWorkMax) {
       yield names.slice(from, at);
       [from, work] = [at, 0];

@@ -67,6 +67,8 @@ interface Decision {
 }
 
 export class PopDispatcher {
+  /** The last pass found as many deliveries in flight as a consumer group may have. */
+  isFull = false;
   readonly #context: GroupContext;
   readonly #options: PopDispatcherOptions;
   readonly #scan: RecordScan;
@@ -149,7 +151,7 @@ export class PopDispatcher {
   }
 
   onAcknowledged(): void {
-    if (this.#isWithholding) this.wake();
+    if (this.#isWithholding || this.isFull) this.wake();
   }
 
   #latestOf(poll: Poll): Poll {
@@ -242,6 +244,7 @@ export class PopDispatcher {
       openings,
       nowMs: time.nowMs(),
       isDeadLetterTopic: topic.topic === deadLetterTopicOf(group),
+      inFlightCountMax: this.#context.inFlightCountMax,
       suspects: this.#options.suspects,
       comingEnd: (queueId) =>
         this.#expectsComing ? appender.queuedEnd({ term, topic: topic.topic, queueId }) : 0,
@@ -260,8 +263,9 @@ export class PopDispatcher {
     const { clock, time } = this.#context;
     if (findings.isBusy) this.#dirty = true;
     this.#isWithholding = findings.isWithholding;
+    this.isFull = survey.isFull;
     const awaitsMover = survey.exhausted.length > 0 && !this.#options.deadLetterMover.hasRoom;
-    const isStuck = survey.hasUndecided || findings.isWithholding || awaitsMover;
+    const isStuck = survey.hasUndecided || survey.isFull || findings.isWithholding || awaitsMover;
     const wakeInMs = Math.min(
       (survey.nextExpiryMs ?? Infinity) - time.nowMs(),
       gateRetryInMs ?? Infinity,

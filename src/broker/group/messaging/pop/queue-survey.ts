@@ -13,7 +13,7 @@ export interface QueueView {
   readonly queueId: number;
   /** The first offset that was never delivered; advances as polls take messages. */
   nextOffset: QueueOffset;
-  /** One past the last message. */
+  /** One past the last message; `nextOffset` if the consumer group may not take new ones. */
   readonly end: QueueOffset;
   /** At least `end`: one past the last proposed message, if polls may take those (coming-messages.ts). */
   readonly comingEnd: number;
@@ -46,6 +46,8 @@ export interface QueueSurvey extends Omit<SeenDue, 'queues'> {
   readonly nextExpiryMs: number | null;
   /** An expired delivery cannot be judged yet. */
   readonly hasUndecided: boolean;
+  /** So many deliveries are in flight that the views offer no new message. */
+  readonly isFull: boolean;
 }
 
 export interface SurveyOptions extends WindowOptions {
@@ -54,6 +56,7 @@ export interface SurveyOptions extends WindowOptions {
   readonly orderedEnds: ReadonlyMap<number, number>;
   readonly openings?: Closed['openings'];
   readonly isDeadLetterTopic: boolean;
+  readonly inFlightCountMax: number;
   readonly suspects: Pick<Suspects, 'judge'>;
   readonly comingEnd: (queueId: number) => number;
   /** Another decision about the message is in progress. */
@@ -75,6 +78,8 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
   const expired = queues.filter(
     ({ progress }) => (progress.deliveries.firstDueMs ?? Infinity) <= nowMs,
   );
+  const inFlightCount = queues.reduce((sum, { progress }) => sum + progress.deliveries.length, 0);
+  const isFull = inFlightCount >= options.inFlightCountMax;
   const { queues: seen, hasBacklog, nextPlace } = dueInWindow(expired, options);
   for (const { queueId, progress } of queues) {
     const range = state.queueRange(topic.topic, queueId);
@@ -96,7 +101,8 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
     // Retention may have removed messages that the group never read.
     const nextOffset = QueueOffset(Math.max(progress.nextOffset, range.min));
     const hasWaiting = progress.order.ready.length > 0;
-    const comingEnd = Math.max(range.next, options.comingEnd(queueId));
+    const end = isFull ? nextOffset : range.next;
+    const comingEnd = isFull ? end : Math.max(end, options.comingEnd(queueId));
     if (due.length === 0 && nextOffset >= comingEnd && !hasWaiting && !isCut) continue;
     let count = isCut ? null : due.length;
     const dueCount = () => {
@@ -106,7 +112,7 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
     views.push({
       queueId,
       nextOffset,
-      end: range.next,
+      end,
       comingEnd,
       orderedEnd: options.orderedEnds.get(queueId) ?? Infinity,
       opening: options.openings?.get(queueId),
@@ -118,7 +124,7 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
       hasWaiting,
     });
   }
-  return { views, exhausted, nextExpiryMs, hasUndecided, hasBacklog, nextPlace };
+  return { views, exhausted, nextExpiryMs, hasUndecided, isFull, hasBacklog, nextPlace };
 }
 
 const NONE_DUE = { deliveries: [], isCut: false } as const;

@@ -59,6 +59,11 @@ export interface ReceiveContext {
   readonly signal: AbortSignal;
 }
 
+export interface FullGroup {
+  readonly group: string;
+  readonly topic: string;
+}
+
 const NOTHING: Received = { kind: 'received', messages: [] };
 
 /**
@@ -175,6 +180,13 @@ export class ReceiveMessage {
     const context = { remainingMs: 0, signal: new AbortController().signal };
     const matcher = this.#matchers.of(request);
     await this.#poll(request, context, { matcher, skipEnd: Infinity, isOwn: true });
+  }
+
+  /** The consumer groups whose polls get no new message, because too many are in flight. */
+  fullGroups(): readonly FullGroup[] {
+    return [...this.#dispatchers].flatMap(([topic, byGroup]) =>
+      [...byGroup].flatMap(([group, { isFull }]) => (isFull ? { group, topic } : [])),
+    );
   }
 
   wake(group: string, topic: string): void {
