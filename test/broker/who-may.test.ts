@@ -1,5 +1,5 @@
 /**
- * Who may ask what, at every port: docs/access.md has the table. Requests say it themselves (`needs` of their declarations);
+ * Who may ask what, at every port: a page has the table. Requests say it themselves (`needs` of their declarations);
  * the ports for clients are asked as clients do. Look at each line that `UPDATE=1` changes: a request that is new there is
  * open to those whom the line names.
  */
@@ -30,7 +30,7 @@ import { setUp } from '../grpc/set-up.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
 
-const PAGE = 'docs/access.md';
+const PAGE = 'docs/internals/who-may-ask.md';
 const SECRET = 'a secret of theirs';
 /** null: somebody who does not sign. */
 const ASKERS = [null, 'guest', 'reader', 'writer', 'operator'] as const;

@@ -107,7 +107,7 @@ pageTest('stuck-group', async ({ node, owner, shell }) => {
   );
 });
 
-pageTest('lost-order', async ({ node, owner, shell }) => {
+pageTest('tracing', async ({ node, owner, shell }) => {
   await shell.run(`send orders '{"amount":250}' --key A-1042 --tag payed`);
   await shell.run(`send orders '{"amount":80}' --key A-1043 --tag paid`);
   for (const [group, filter] of [
@@ -156,7 +156,7 @@ pageTest('tools', async ({ cwd, node, shell }) => {
     /```yaml\n(.*?)```/s.exec(readFileSync('docs/operations/tools.md', 'utf8')) ?? [];
   writeFileSync(join(cwd, 'mq.yaml'), definitions);
   writeFileSync(join(cwd, 'shop.secret'), 'PLANTED-secret');
-  await shell.expect('definitions apply mq.yaml', /applied 3 changes/);
+  await shell.show('apply', 'definitions apply mq.yaml', /applied 3 changes/);
   await shell.expect('definitions apply mq.yaml --check', /3 unchanged/);
   await shell.run('send orders PLANTED-body --key PLANTED-key --count 120');
   await shell.run('consume orders --group billing --max 1');

@@ -56,6 +56,24 @@ pageTest('docs/operations/restart.md', missing, async (owner, runNext) => {
   equal(await shell('sort restarted'), '10.0.0.1\n10.0.0.2\n10.0.0.3\n');
 });
 
+pageTest('docs/operations/machines.md', missing, async (owner, runNext) => {
+  const { site, shell, useFirstNode } = await aSite(owner);
+  await shell(`${INIT_ONE},n2=10.0.0.2:10912,n3=10.0.0.3:10912`);
+  await Promise.all([1, 2, 3].map((n) => site.serve(n, BROKER.replace('n1', `n${n}`))));
+  await useFirstNode();
+  await site.until(1, 'mq-raft machine drain 10.0.0.3 --dry-run');
+  match(await runNext(shell), /drained/);
+});
+
+const CLUSTER_FILE = 'docs/operations/cluster-file.md';
+
+pageTest(CLUSTER_FILE, missing, async (owner, runNext) => {
+  const { site, shell } = await aSite(owner);
+  const [, file = ''] = /```yaml\n([^`]*)```/.exec(readFileSync(CLUSTER_FILE, 'utf8')) ?? [];
+  writeFileSync(join(site.cwd, 'cluster.yaml'), file);
+  match(await runNext(shell), /broker-d/);
+});
+
 pageTest('docs/operations/backup.md', missing, async (owner, runNext) => {
   const { site, shell, useFirstNode } = await aSite(owner);
   await shell('mq-raft init --access-mode off --cluster-id c --voters n1=10.0.0.4:10912');
@@ -132,6 +150,15 @@ const PRODUCER = `import("${new URL('../../../src/bin/library.js', import.meta.u
 const MONITORING = 'docs/operations/monitoring.md';
 
 pageTest(MONITORING, missing, async (owner, runNext) => {
+  const scraped = await aSite(owner);
+  await scraped.site.serve(1, `${INIT_ONE} && ${BROKER}`);
+  await scraped.useFirstNode();
+  await scraped.shell(
+    'mq-raft send orders paid --count 41 && mq-raft consume orders --group billing --max 1',
+  );
+  await scraped.site.until(1, 'curl -s http://10.0.0.1:9910/metrics | grep billing');
+  match(await runNext(scraped.shell), /^rocketmq_consumer_lag_messages.*billing.* 40$/m);
+
   const { site, shell, useFirstNode } = await aSite(owner);
   const [preload = ''] = /\/\/ tracing\.mjs[^`]+/.exec(readFileSync(MONITORING, 'utf8')) ?? [];
   writeFileSync(join(site.cwd, 'tracing.mjs'), preload);

@@ -73,6 +73,9 @@ pageTest('docs/operations/recover.md', null, async (owner, runNext) => {
     mq-raft consume payments --group booking --max 20; mq-raft node snapshot n1`);
   await cluster.converged();
   await Promise.all(NODE_IDS.map((nodeId) => cluster.kill(nodeId, 'SIGTERM')));
+  await shell(`cp -a ${cluster.node('n1').directory} n1`);
+  match(await runNext(shell), /--execute/);
+  await shell('rm -r n1');
   const damaged = entriesOf(cluster, 'n1').find(({ index }) => index === 54);
   ok(damaged !== undefined);
   for (const nodeId of NODE_IDS) {
@@ -82,11 +85,27 @@ pageTest('docs/operations/recover.md', null, async (owner, runNext) => {
   match(await runNext(shell), /^lost +entry 54/m);
 });
 
-pageTest('docs/operations/moving.md', null, async (owner, runNext) => {
+async function withTwoGroups(owner: Owner): Promise<Shell> {
   const cwd = aWorkingDirectory(owner);
   await DevProcess.start(owner, cwd, '--groups', '2', '--base-port', String(await aBasePort()));
-  const shell = localShell(owner, cwd);
+  return localShell(owner, cwd);
+}
+
+pageTest('docs/operations/moving.md', null, async (owner, runNext) => {
+  const shell = await withTwoGroups(owner);
   match(await runNext(shell), /payments is at broker-b/);
+  await runNext(shell);
+});
+
+pageTest('docs/operations/groups.md', null, async (owner, runNext) => {
+  match(await runNext(await withTwoGroups(owner)), /16 fixed queues/);
+});
+
+pageTest('docs/operations/catalogue.md', null, async (owner, runNext) => {
+  const shell = await withTwoGroups(owner);
+  await shell('mq-raft topic create orders');
+  await untilPrinted(shell, 'mq-raft catalogue show', /follows broker-a/);
+  match(await runNext(shell), /follows broker-a/);
 });
 
 const [server, client] = [await rocketMqServer('4.9.7'), await classicJavaProgram('4.9.8')];
@@ -104,7 +123,9 @@ pageTest('docs/migration.md', missing, async (owner, runNext) => {
   await shop.until('messages at RocketMQ', () => shop.received.length > 50, 90_000);
   await shop.ended();
   const { shell } = await aCluster(owner);
-  match(await runNext((line) => shell(`ROCKETMQ=${endpoints}\n${line}`)), /may start here/);
+  const withRocketMq: Shell = (line) => shell(`ROCKETMQ=${endpoints}\n${line}`);
+  match(await runNext(withRocketMq), /orders/);
+  match(await runNext(withRocketMq), /may start here/);
 });
 
 pageTest('docs/migration-back.md', missing, async (owner, runNext) => {

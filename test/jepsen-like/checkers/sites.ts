@@ -59,7 +59,7 @@ export function checkSites(evidence: Evidence): Verdict {
 
 /**
  * The classic sends that got their OK when the main site was dead, so from the survivors. Such a try never stands for a lost
- * one, which is sent again beside it (docs/reference/recovery.md).
+ * one, which is sent again beside it (docs/internals/recovery.md).
  */
 function unprovenRetriesOf({ nodes, operations, plan }: Evidence): readonly string[] {
   const ends = nodes.filter(({ kind, node }) => kind === 'ended' && !plan.farNodes?.includes(node));
