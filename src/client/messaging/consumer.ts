@@ -156,10 +156,10 @@ export class Consumer implements AsyncDisposable {
       if (acknowledges) for (const delivery of valid) void delivery.ack();
     } catch (cause) {
       for (const delivery of valid) {
-        const { id, topic } = delivery.message;
+        const { attempt, id, topic } = delivery.message;
         const fate = delivery.isFinished
           ? 'failed after it was finished'
-          : 'failed and will be redelivered';
+          : `failed in attempt ${attempt}`;
         const text = `Message ${id} of ${topic} ${fate}: ${textOf(cause)}`;
         void delivery.fail(cause);
         report(new MessagingError(null, text, { reason: 'handlerFailed', cause }));

@@ -70,7 +70,11 @@ export const CONSUMERS = {
   /** Official clients repeat their lite subscriptions as often. */
   liteSyncPeriodMs: 30_000,
   /** RocketMQ's retry delays, by attempt, for a consumer group without a backoff. The last one applies to all later attempts. */
-  retryMs: [10_000, 30_000, 60_000, 120_000, 180_000, 240_000, 300_000, 600_000],
+  retryMs: [
+    10_000,
+    30_000,
+    ...[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30, 60, 120].map((minutes) => minutes * 60_000),
+  ],
   /** A dead letter keeps less of it. */
   errorLengthMax: 1_000,
 } as const;
