@@ -9,19 +9,18 @@ import { commandBlocksOf, PAGES } from '../test/docs/pages.ts';
 const proseOf = (page: string): string =>
   readFileSync(page, 'utf8').replaceAll(/^```[\s\S]*?^```/gm, '');
 
-/** Those of the headings, as GitHub makes them, and those written as `<a id>`. */
+/** As GitHub makes them. */
 function anchorsOf(page: string): ReadonlySet<string> {
   const headings = [...proseOf(page).matchAll(/^#+ (.*)$/gm)].map(([, heading = '']) => heading);
-  return new Set([
-    ...(proseOf(page).match(/(?<=<a id=")[^"]+/g) ?? []),
-    ...headings.map((heading) =>
+  return new Set(
+    headings.map((heading) =>
       heading
         .replaceAll(/\[([^\]]*)\]\([^)]*\)/g, '$1')
         .toLowerCase()
         .replaceAll(/[^\p{L}\p{N}_\- ]/gu, '')
         .replaceAll(' ', '-'),
     ),
-  ]);
+  );
 }
 
 function isDead(page: string, link: string): boolean {

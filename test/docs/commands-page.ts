@@ -20,20 +20,17 @@ export async function commandsPage(): Promise<string> {
   const nouns = childrenOf(program).toSorted((a, b) => (a.name() < b.name() ? -1 : 1));
   const parts = [
     INTRODUCTION,
-    nouns.flatMap((noun) => linesOf(noun, [])).join('\n'),
+    nouns.flatMap((noun) => linesOf(noun, '')).join('\n'),
     '## Global options and exit codes',
     helpOf(program),
   ];
   return `${parts.join('\n\n')}\n`;
 }
 
-/** Other pages link to a command by its anchor, such as `#topic-create`. */
-function linesOf(command: Command, parents: readonly string[]): readonly string[] {
-  const path = [...parents, command.name()];
-  const name = `<a id="${path.join('-')}"></a>\`${command.name()}\``;
+function linesOf(command: Command, indent: string): readonly string[] {
   return [
-    `${'  '.repeat(parents.length)}- ${name}: ${command.description()}`,
-    ...childrenOf(command).flatMap((child) => linesOf(child, path)),
+    `${indent}- \`${command.name()}\`: ${command.description()}`,
+    ...childrenOf(command).flatMap((child) => linesOf(child, `${indent}  `)),
   ];
 }
 
