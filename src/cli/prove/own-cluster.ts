@@ -25,6 +25,7 @@ const QUEUE_COUNT = 8;
 const ATTEMPT_COUNT = 100;
 /** A key is sent again within seconds, or after the longest outage. */
 const KEY_PERIOD_MS = HOUR_MS;
+const HEALTH_ATTEMPTS_MAX = 5;
 
 export interface NodeView extends Victim {
   readonly status: MemberStatus;
@@ -95,8 +96,14 @@ export class OwnCluster {
     return views.filter(({ state }, at) => state !== 'ready' && this.nodes[at]?.state === 'ready');
   }
 
+  /** A power cut closes no connection, so the first request after it can fail although the node is back. */
   async bootCountOf(view: NodeView): Promise<number | null> {
-    return (await healthOf(this.#invocation, view))?.bootCount ?? null;
+    const { environment, signal } = this.#invocation;
+    for (let attempt = 1; ; attempt++) {
+      const health = await healthOf(this.#invocation, view);
+      if (health !== null || attempt === HEALTH_ATTEMPTS_MAX) return health?.bootCount ?? null;
+      await delay(environment.clock, SECOND_MS, signal);
+    }
   }
 
   /** The broker groups that could not commit without these nodes. */
