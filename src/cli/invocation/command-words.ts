@@ -38,7 +38,7 @@ export function parseCommand(text: string): NodeCommand {
   if (places.length === 0) {
     throw usageError(
       '--command has no placeholder, so it would be the same for every node',
-      "for example --command 'ssh {host} systemctl restart mq-raft-brokers.target'",
+      "for example --command 'ssh {host} sudo systemctl restart mq-raft-brokers.target'",
     );
   }
   return {

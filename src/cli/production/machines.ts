@@ -10,7 +10,7 @@ import {
   BROKERS_TARGET_UNIT,
   brokerUnit,
   CONFIG_DIRECTORY,
-  nameServerUnit,
+  NAME_SERVER_UNIT,
   namesOfSlot,
 } from './units.ts';
 
@@ -89,7 +89,7 @@ export function machineFiles(machine: Machine): Readonly<Record<string, string>>
     }),
     ...(nameServer !== null && {
       'namesrv.yaml': nameServerText(nameServer.name, nameServer.address),
-      'mq-raft-namesrv.service': nameServerUnit(true),
+      'mq-raft-namesrv.service': NAME_SERVER_UNIT,
     }),
     'install.sh': installScript(machine),
   };

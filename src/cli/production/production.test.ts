@@ -17,7 +17,7 @@ import {
   archiverUnit,
   BROKERS_TARGET_UNIT,
   brokerUnit,
-  nameServerUnit,
+  NAME_SERVER_UNIT,
   STATE_DIRECTORY,
 } from './units.ts';
 
@@ -67,7 +67,7 @@ function brokerIn(group: MemoryGroup, folder: string) {
 
 test('deploy/systemd has the units that the machine folders start from', () => {
   equal(readFileSync('deploy/systemd/mq-raft-broker.service', 'utf8'), brokerUnit(STATE_DIRECTORY));
-  equal(readFileSync('deploy/systemd/mq-raft-namesrv.service', 'utf8'), nameServerUnit(false));
+  equal(readFileSync('deploy/systemd/mq-raft-namesrv.service', 'utf8'), NAME_SERVER_UNIT);
   equal(readFileSync('deploy/systemd/mq-raft-brokers.target', 'utf8'), BROKERS_TARGET_UNIT);
   const archiver = archiverUnit('s3://records/payments', ['10.0.0.1:9876', '10.0.0.2:9876']);
   equal(readFileSync('deploy/systemd/mq-raft-archive.service', 'utf8'), archiver);

@@ -35,6 +35,7 @@ User=mq-raft
 Group=mq-raft
 StateDirectory=mq-raft
 ${writable}ExecStart=/usr/bin/env mq-raft-broker --config ${CONFIG_DIRECTORY}/${namesOfSlot(slot).config}
+SyslogIdentifier=%N
 Restart=on-failure
 RestartSec=2
 # These need an operator. 76 is not listed: a damaged log is repaired at the next start.
@@ -52,21 +53,16 @@ WantedBy=multi-user.target ${BROKERS_TARGET}
 `;
 }
 
-const CHOICE = '# Add --access-key-file, or in a network that you trust, --access-mode off.';
-
-/** @param hasSecrets the name server has a configuration file, and runs as the user who may read its key and certificate */
-export function nameServerUnit(hasSecrets: boolean): string {
-  const [user, settings] = hasSecrets
-    ? ['User=mq-raft\nGroup=mq-raft', `--config ${CONFIG_DIRECTORY}/namesrv.yaml`]
-    : [`DynamicUser=yes\n${CHOICE}`, '--listen 0.0.0.0:9876'];
-  return `[Unit]
+export const NAME_SERVER_UNIT = `[Unit]
 Description=mq-raft name server
 Wants=network-online.target
 After=network-online.target
 
 [Service]
-${user}
-ExecStart=/usr/bin/env mq-raft-namesrv ${settings}
+User=mq-raft
+Group=mq-raft
+ExecStart=/usr/bin/env mq-raft-namesrv --config ${CONFIG_DIRECTORY}/namesrv.yaml
+SyslogIdentifier=%N
 Restart=on-failure
 RestartSec=2
 # Invalid configuration.
@@ -79,7 +75,6 @@ ProtectSystem=strict
 [Install]
 WantedBy=multi-user.target
 `;
-}
 
 export const ARCHIVE_CONFIG_DIRECTORY = '/etc/mq-raft-archive';
 
