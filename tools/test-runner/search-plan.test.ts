@@ -16,7 +16,13 @@ import {
 } from './search-plan.ts';
 import type { Task } from './tasks.ts';
 import { findTestFiles, isLongTest, programsOf, type TestFile } from './test-files.ts';
-import { gateOf, LONG_AFTER_CHANGES, longTestsAfter, longTestsOfGate } from './tiers.ts';
+import {
+  gateOf,
+  isReleaseOnly,
+  LONG_AFTER_CHANGES,
+  longTestsAfter,
+  longTestsOfGate,
+} from './tiers.ts';
 
 const allTests = findTestFiles();
 const longTests = allTests.filter(isLongTest);
@@ -51,19 +57,27 @@ test('the table of folders names only folders and long tests that exist', () => 
   deepEqual(stale, []);
 });
 
-test('plans keep their budgets, repeat nothing, and between them reach every long test outside the gate', () => {
+test('plans keep their budgets, repeat nothing, and between them reach every long test that CI may run', () => {
   const durations = EQUAL_DURATIONS;
   const sumOf = (files: readonly TestFile[]) =>
     files.reduce((sum, file, at) => sum + addedSecondsOf(file, files.slice(0, at), durations), 0);
   const unreached = new Set(longTests.filter((file) => !ofGate.includes(file)));
-  for (let draw = 0; draw < 200 && unreached.size > 0; draw++) {
+  const ofRelease = longTests.filter(isReleaseOnly);
+  for (let draw = 0; draw < 200 && unreached.size > ofRelease.length; draw++) {
     const { ofChanges, share } = planOf(`${draw}`, ['src/node/a.ts'], durations);
     const all = [...ofChanges, ...share];
     ok(sumOf(ofChanges) <= CHANGED_SECONDS_MAX && sumOf(all) <= TESTS_SECONDS_MAX);
     equal(new Set([...all, ...ofGate]).size, all.length + ofGate.length);
     for (const file of all) unreached.delete(file);
   }
-  deepEqual([...unreached], []);
+  deepEqual([...unreached], ofRelease);
+});
+
+test('a search leaves a test to the release check, even if it has changed', () => {
+  const source = 'test/interop/deployment/systemd.long.test.ts';
+  const { ofChanges, share } = planOf('hash', [source], EQUAL_DURATIONS);
+  ok(longTests.filter(isReleaseOnly).map(sourceOf).includes(source));
+  deepEqual([...ofChanges, ...share, ...ofGate].filter(isReleaseOnly), []);
 });
 
 test('a search tries 1,500 small worlds', () => {

@@ -7,6 +7,7 @@ import { type SeedCounts, seedCommands } from './law-seeds.ts';
 import { hashOf } from './sources.ts';
 import type { Command } from './tasks.ts';
 import { programsOf, type TestFile } from './test-files.ts';
+import { isReleaseOnly } from './tiers.ts';
 
 /** Nine minutes of a core. Several commands, so that any idle core can take one. */
 const SEED_COUNTS: SeedCounts = {
@@ -49,7 +50,9 @@ export interface SearchPlan {
 export function searchPlanOf(input: SearchInput): SearchPlan {
   const { hash, longTests, named, ofGate, durations } = input;
   const rankOf = (file: TestFile) => hashOf(`${hash} ${file.path}`);
-  const shuffled = longTests.toSorted((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1));
+  const shuffled = longTests
+    .filter((file) => !isReleaseOnly(file))
+    .sort((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1));
   const wanted = calledFor(input, shuffled);
   const taken: TestFile[] = [];
   let seconds = 0;

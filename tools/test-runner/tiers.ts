@@ -30,6 +30,9 @@ export const LONG_IN_GATE: readonly string[] = [
   'dist/test/interop/costs/costs.long.',
 ];
 
+/** Long tests that the search never draws: they download and boot a whole system. */
+const RELEASE_ONLY: readonly string[] = ['dist/test/interop/deployment/systemd.long.'];
+
 export interface ChangeRule {
   /** The starts of paths in the repository. */
   readonly changes: readonly string[];
@@ -104,6 +107,10 @@ const ON_NEWEST_NODE: readonly string[] = [
   'dist/test/handle-guard.',
   REAL_FAILOVER,
 ];
+
+export function isReleaseOnly({ path }: TestFile): boolean {
+  return RELEASE_ONLY.some((prefix) => path.startsWith(prefix));
+}
 
 export function isInNpmTest(file: TestFile): boolean {
   if (file.path === REAL_FAILOVER) return true;
