@@ -31,7 +31,10 @@ export const LONG_IN_GATE: readonly string[] = [
 ];
 
 /** Long tests that the search never draws: they download and boot a whole system. */
-const RELEASE_ONLY: readonly string[] = ['dist/test/interop/deployment/systemd.long.'];
+const RELEASE_ONLY: readonly string[] = [
+  'dist/test/interop/deployment/kubelet',
+  'dist/test/interop/deployment/systemd.long.',
+];
 
 export interface ChangeRule {
   /** The starts of paths in the repository. */
