@@ -4,6 +4,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { mapBounded } from '../../src/base/map-bounded.ts';
 import { KIB } from '../../src/base/sizes.ts';
+import { formatBundle } from '../../src/protocol/bundles/bundle-body.ts';
+import { BUNDLE_TOPIC } from '../../src/protocol/reserved-topics.ts';
 import type { Reading, Sent } from './ports.ts';
 import type { PortName, Scene } from './scene.ts';
 
@@ -57,6 +59,8 @@ interface Sending {
   readonly topicFlags?: readonly string[];
   readonly count?: (size: number) => number;
   readonly batchSize?: (size: number) => number;
+  /** Each message is a bundle of `size` parts. The cost is that for each part. */
+  readonly isBundle?: true;
   /** Runs before each round. @returns what runs at its end, and is measured too */
   readonly around?: (
     scene: Scene,
@@ -84,7 +88,10 @@ function sends(
           const count = more.count?.(size) ?? (via === 'classic' ? CLASSIC_COUNT.sent : COUNT);
           const all = messagesOf(topic, count, make, size);
           const end = await more.around?.(scene, all, size);
-          return () => sendAll(scene, via, all, more.batchSize?.(size)).finally(end);
+          return async () => {
+            await sendAll(scene, via, all, more.batchSize?.(size)).finally(end);
+            return all.length * (more.isBundle ? size : 1);
+          };
         };
       },
     }),
@@ -146,6 +153,10 @@ const urgent: Make = (count, at) => ({ priority: 1 + (at % count) });
 const lite: Make = (count, at) => ({ liteTopic: `session-${at % count}` });
 const unique = () => randomBytes(8).toString('hex');
 const keyed: Make = () => ({ properties: { ONCE_KEY: unique() } });
+const bundled: Make = (count, _, topic) => {
+  const part = { topic, body: bodyOf(1), tag: null, keys: [], userProperties: {} };
+  return { topic: BUNDLE_TOPIC, body: Buffer.from(formatBundle(range(count).map(() => part))) };
+};
 const count = (size: number) => size;
 const ONCE = ['--once', '1d'];
 
@@ -177,6 +188,10 @@ const SENDS: readonly Case[] = [
   }),
   ...sends('N transactions, with their commits', 500, ALL, () => ({ isTransaction: true }), {
     count,
+  }),
+  ...sends('a part in a bundle of N', 3, ALL, bundled, {
+    isBundle: true,
+    count: (size) => 6_000 / size,
   }),
   ...sends('N new once keys', 1_500, ALL, keyed, { count, topicFlags: ONCE }),
   ...sends('N repeated once keys', 1_500, ALL, keyed, {
