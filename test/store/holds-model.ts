@@ -43,7 +43,10 @@ export class HoldsModel {
       }
       case 'holdPostpone': {
         const found = this.find(command.holdId);
-        if (found === null || found.outcome !== '') return { kind: 'holdPostponed', rounds: 0 };
+        // A recall or a purge is remembered for as long as the message's once key.
+        if (found === null || !['', 'recalled', 'purged'].includes(found.outcome)) {
+          return { kind: 'holdPostponed', rounds: 0 };
+        }
         const rounds = found.rounds + 1;
         this.#put({ ...found, dueMs: command.dueMs, rounds });
         return { kind: 'holdPostponed', rounds };

@@ -91,7 +91,7 @@ const holdPostponeFormat = commandFormat(
 
 export interface HoldPostponedResult {
   readonly kind: 'holdPostponed';
-  /** How often the hold was postponed, including this time; 0 if it has ended. */
+  /** How often the hold was postponed, including this time; 0 if it is unknown or its outcome is final. */
   readonly rounds: number;
 }
 
