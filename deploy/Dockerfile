@@ -1,10 +1,10 @@
 # docker build -f deploy/Dockerfile -t mq-raft .
-FROM node:24-bookworm-slim AS package
+FROM node:26-bookworm-slim AS package
 WORKDIR /source
 COPY . .
 RUN mkdir /package && npm pack --pack-destination /package
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=package /package /package
 RUN npm install --global /package/*.tgz && npm cache clean --force && rm -r /package \
  && node "$(npm root --global)/mq-raft/deploy/warm-programs.mjs" \

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import type { TestContext } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { NEWEST_NODE, RECOMMENDED_NODE } from './tiers.ts';
+import { OLDEST_NODE, RECOMMENDED_NODE } from './tiers.ts';
 
 export const PASSES = "test('passes', () => {});";
 export const FAILS = "test('fails', () => { throw new Error('planted'); });";
@@ -65,7 +65,7 @@ export function aCheckout(t: TestContext, files: Readonly<Record<string, string>
   for (const path of ['dist/test/extent.js', 'dist/ran']) write(path, '');
   link('dist/bin/node', process.execPath);
   link('node_modules/fast-check', resolve('node_modules/fast-check'));
-  for (const version of [RECOMMENDED_NODE, NEWEST_NODE])
+  for (const version of [RECOMMENDED_NODE, OLDEST_NODE])
     link(
       `dist/mq-raft-interop/toolchains/node-${version}/node_modules/.bin/node`,
       process.execPath,

@@ -32,7 +32,7 @@ function aCheckoutWith(t: TestContext, names: readonly string[]) {
   return checkout;
 }
 
-test('the gate runs its list, with process tests on Node 24, and a failure prints what repeats it', (t) => {
+test('the gate runs its list, with process tests on Node 26, and a failure prints what repeats it', (t) => {
   const checkout = aCheckoutWith(t, [
     'src/io/unit',
     'test/helm-chart',
@@ -45,18 +45,18 @@ test('the gate runs its list, with process tests on Node 24, and a failure print
   checkout.write('dist/fails', 'npm test');
   const { status, closingLines, failures } = checkout.shell('npm run gate');
   equal(status, 1);
-  const broken = `${failing} long ${chosen('24')}`;
+  const broken = `${failing} long ${chosen('26')}`;
   const want = [
     'npm test',
-    `test/law/planted short ${chosen('24')}`,
+    `test/law/planted short ${chosen('26')}`,
     'test/helm-chart short own',
-    `test/interop/short short ${chosen('24')}`,
-    `src/io/unit short ${chosen('26')}`,
-    ...GATE.map((name) => `${name} long ${chosen('24')}`),
+    `test/interop/short short ${chosen('26')}`,
+    `src/io/unit short ${chosen('20')}`,
+    ...GATE.map((name) => `${name} long ${chosen('26')}`),
   ];
   deepEqual(checkout.ran(), want.sort());
   match(closingLines.at(-1) ?? '', / 2 failed/);
-  const repeat = `npm run test:only -- --long --node 24 ${failing}.test.ts`;
+  const repeat = `npm run test:only -- --long --node 26 ${failing}.test.ts`;
   deepEqual(failures, [
     '  planted in npm test',
     '  repeat: npm test',

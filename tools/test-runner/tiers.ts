@@ -8,8 +8,8 @@ import {
   type TestFile,
 } from './test-files.ts';
 
-export const RECOMMENDED_NODE = '24';
-export const NEWEST_NODE = '26';
+export const RECOMMENDED_NODE = '26';
+export const OLDEST_NODE = '20';
 
 /** The one test of `npm test` that starts a real cluster. */
 const REAL_FAILOVER = 'dist/test/interop/failover/failover.test.js';
@@ -100,7 +100,7 @@ export const LONG_AFTER_CHANGES: readonly ChangeRule[] = [
 ];
 
 /** The short tests that depend most on the runtime. */
-const ON_NEWEST_NODE: readonly string[] = [
+const ON_OLDEST_NODE: readonly string[] = [
   'dist/src/bin/',
   'dist/src/client/',
   'dist/src/io/',
@@ -134,11 +134,11 @@ export function gateOf(files: readonly TestFile[]): readonly GateGroup[] {
   const short = files.filter(
     (file) => !isLongOnly(file) && !isInNpmTest(file) && !long.includes(file),
   );
-  const onNewest = files
+  const onOldest = files
     .filter((file) => !isLongOnly(file) && !isOnSimulatedTime(file))
-    .filter(({ path }) => ON_NEWEST_NODE.some((prefix) => path.startsWith(prefix)));
+    .filter(({ path }) => ON_OLDEST_NODE.some((prefix) => path.startsWith(prefix)));
   const failover = files.filter(({ path }) => path === REAL_FAILOVER);
-  // Tests on a clock of their own depend little on the runtime, and take a third less time on 24 than on 20.
+  // Tests on a clock of their own depend little on the runtime, and are slowest on the oldest.
   const isOnRecommended = (file: TestFile) =>
     startsClusters(file) || isOnSimulatedTime(file) || file.path.startsWith('dist/test/broker/');
   return [
@@ -149,7 +149,7 @@ export function gateOf(files: readonly TestFile[]): readonly GateGroup[] {
       node: RECOMMENDED_NODE,
     },
     { files: short.filter((file) => !isOnRecommended(file)), extent: 'short', node: null },
-    { files: onNewest, extent: 'short', node: NEWEST_NODE },
+    { files: onOldest, extent: 'short', node: OLDEST_NODE },
   ];
 }
 

@@ -1,4 +1,4 @@
-// Maven: org.apache.rocketmq:rocketmq-spring-boot-starter:2.3.4
+// Maven: org.apache.rocketmq:rocketmq-spring-boot-starter:2.3.6
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.Map;

@@ -21,7 +21,7 @@ const COMMAND_TIMEOUT_MS = 30_000;
 /** Short-lived clients start faster without the optimising compiler and parallel collector. */
 const JAVA = ['java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'] as const;
 const PYTHON_CLIENT_VERSION = '5.1.2';
-const SPRING_STARTER_VERSION = '2.3.4';
+const SPRING_STARTER_VERSION = '2.3.6';
 
 const sources = fileURLToPath(new URL('../../../../test/interop/programs/', import.meta.url));
 const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'mq-raft-interop');
@@ -126,7 +126,7 @@ export async function javaLibraries(
   const source = join(sources, 'loopback.c');
   const folder = await built(`loopback-${hashOf([source])}`, async (to) => {
     const library = join(to, 'loopback.so');
-    await compile('cc', ['-shared', '-fPIC', '-Wall', '-o', library, source, '-ldl']);
+    await compile('cc', ['-std=c23', '-shared', '-fPIC', '-Wall', '-o', library, source, '-ldl']);
   });
   return { classPath: paths.join(':'), preload: join(folder, 'loopback.so') };
 }

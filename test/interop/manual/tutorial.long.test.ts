@@ -61,7 +61,7 @@ function aTerminal(owner: Owner, cwd: string, leaderPid: number): Shell {
   const variables: NodeJS.ProcessEnv = { LEADER_PID: String(leaderPid) };
   const shell: Shell = (line, exit) => localShell(owner, cwd, variables)(line, exit);
   const runsTypeScript = Boolean(Reflect.get(process.features, 'typescript'));
-  const node = runsTypeScript ? undefined : onNode('24').otherNode?.path;
+  const node = runsTypeScript ? undefined : onNode('26').otherNode?.path;
   return async (typed, exit) => {
     const line = typed.replace(/^node /, `exec ${node ?? process.execPath} `);
     const [, name, value] = /^(\w+)=(.*)/.exec(line) ?? [];
