@@ -53,7 +53,7 @@ try {
     for (const [at, step] of STEPS.entries()) {
       const entries = entriesOf(step, round);
       // In a fixed order, the garbage collector would hit the same side each time.
-      for (const left = [...sides]; left.length > 0; ) {
+      for (const left = [...sides]; left.length > 0;) {
         const { state, micros } = left.splice(randomInt(left.length), 1)[0]!;
         micros[at]?.push(await microsOf(state, entries));
       }

@@ -249,7 +249,7 @@ export class ClassicPort implements Port {
     let leftCount = count;
     const retryTopicExists = new AbortController();
     const pullFrom = async (name: string, queueId: number) => {
-      for (let queueOffset = '0'; leftCount > 0; ) {
+      for (let queueOffset = '0'; leftCount > 0;) {
         const pulled = await client.request(REQUEST.pullMessage, {
           consumerGroup: group,
           topic: name,

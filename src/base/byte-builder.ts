@@ -135,7 +135,7 @@ export function writeDigits(bytes: Uint8Array, at: number, count: number, value:
   let place = at + count;
   let large = value;
   for (; large > INT_MAX; large = Math.floor(large / 10)) bytes[--place] = ZERO + (large % 10);
-  for (let rest = large | 0; place > at; ) {
+  for (let rest = large | 0; place > at;) {
     const tens = (rest / 10) | 0;
     bytes[--place] = ZERO + rest - 10 * tens;
     rest = tens;

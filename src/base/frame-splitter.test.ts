@@ -9,7 +9,7 @@ test('frames come out as they went in, wherever the stream is cut', () => {
       const want = bodies.map((body) => Buffer.from([0, 0, 0, body.length, ...body]));
       const splitter = new FrameSplitter((sizeBytes) => sizeBytes);
       const frames = [];
-      for (let rest = Buffer.concat(want); rest.length > 0; ) {
+      for (let rest = Buffer.concat(want); rest.length > 0;) {
         const sizeBytes = 1 + sizes.next().value;
         frames.push(...splitter.push(rest.subarray(0, sizeBytes)));
         rest = rest.subarray(sizeBytes);

@@ -41,7 +41,7 @@ export class FrameSplitter {
   /** Like `push`, but makes no view for each frame. */
   spans(piece: Buffer): FrameRange[] {
     const spans: FrameRange[] = [];
-    for (let at = 0; at < piece.length; ) {
+    for (let at = 0; at < piece.length;) {
       this.#frameSizeBytes ??= this.#sizeAt(piece, at);
       const end = at + (this.#frameSizeBytes ?? SIZE_SIZE_BYTES) - this.#heldBytes;
       if (end > piece.length) {

@@ -209,7 +209,7 @@ export async function readLosses(
   const readNames = new Set<string>();
   const readAll = async (name: string, of?: string): Promise<string> => {
     let retired: readonly string[] = [];
-    for (let from: number | null = 0; from !== null; ) {
+    for (let from: number | null = 0; from !== null;) {
       const request = { kind: 'topicLosses', topic, group, day, ...(of && { of }) } as const;
       const page: TopicLosses = await source.ask(name, {
         ...request,

@@ -39,7 +39,7 @@ export async function* topicDaysOf(
   const source = { ask, brokerGroups };
   const topics = new Set<string>();
   for (const brokerGroup of brokerGroups) {
-    for (let after: string | undefined = ''; after !== undefined; ) {
+    for (let after: string | undefined = ''; after !== undefined;) {
       const page: { after: string; queueCountMax: number } = {
         after,
         queueCountMax: LISTED_QUEUES_MAX,

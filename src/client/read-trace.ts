@@ -32,7 +32,7 @@ export async function readTrace(
   const events: TraceEvent[] = [];
   let scannedBytes = 0;
   // The loop ends at the end of the log or of the budget, because every page reads at least one entry.
-  for (let position = {}; ; ) {
+  for (let position = {}; ;) {
     const { groups, isPurged, next, ...page } = await askPage(position);
     events.push(...page.events);
     events.sort((a, b) => a.physicalOffset - b.physicalOffset);

@@ -57,7 +57,7 @@ export class StoredQueues {
     // The survey keeps the incarnation of its first page, so reads and saves are refused after a failover between two pages.
     const first = await this.ask(askedAs, request);
     const topics = [...first.topics];
-    for (let page = first; page.hasMore; ) {
+    for (let page = first; page.hasMore;) {
       page = await this.ask(askedAs, { ...request, afterTopic: topics.at(-1)?.topic ?? '' });
       topics.push(...page.topics);
     }

@@ -17,7 +17,7 @@ export async function* topicPages(
     options.onSilentGroup?.(brokerGroup, error);
   };
   const how = { ...options, exceptGroups, ...(options.onSilentGroup && { onSilentGroup }) };
-  for (let next: string | undefined = ''; next !== undefined; ) {
+  for (let next: string | undefined = ''; next !== undefined;) {
     const page: { after: string; queueCountMax: number } = { after: next, queueCountMax };
     const { topics, until } = await client.askCatalogue({ kind: 'topicList', page }, how);
     yield topics

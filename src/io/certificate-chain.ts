@@ -27,7 +27,7 @@ export function chainOf(
   authorities: readonly X509Certificate[],
 ): Chain {
   const path: [X509Certificate, ...X509Certificate[]] = [leaf];
-  for (let last = leaf; !authorities.some((each) => each.raw.equals(last.raw)); ) {
+  for (let last = leaf; !authorities.some((each) => each.raw.equals(last.raw));) {
     const unused = intermediates.filter((each) => !path.some(({ raw }) => raw.equals(each.raw)));
     const issuer = issuerOf(last, authorities) ?? issuerOf(last, unused);
     if (issuer === undefined) return { path, isAnchored: false };
@@ -40,7 +40,7 @@ export function chainOf(
 /** Empty if the other end presented nothing. A root is its own issuer. */
 export function presentedChain(leaf: Presented | null): readonly X509Certificate[] {
   const chain = new Set<Buffer>();
-  for (let each = leaf; each?.raw !== undefined && !chain.has(each.raw); ) {
+  for (let each = leaf; each?.raw !== undefined && !chain.has(each.raw);) {
     chain.add(each.raw);
     each = each.issuerCertificate ?? null;
   }

@@ -41,7 +41,7 @@ export async function* tail(
   const count = String(PAGE_ROWS);
   for (;;) {
     let page = await ask({ ...query, count, towards: 'older', cursor: '' });
-    for (let isBehind = false; ; ) {
+    for (let isBehind = false; ;) {
       yield page;
       if (!isBehind) await pause();
       const step = await ask({ ...query, count, towards: 'newer', cursor: page.start });

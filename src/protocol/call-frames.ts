@@ -27,7 +27,7 @@ export function appendToCallFrame(frame: Loan, { number, bytes }: NumberedBytes)
 export function decodeCallFrame(frame: Uint8Array): readonly NumberedBytes[] {
   const view = viewOf(frame);
   const parts: NumberedBytes[] = [];
-  for (let at = 0; at < frame.length; ) {
+  for (let at = 0; at < frame.length;) {
     const from = at + CALL_HEADER_SIZE_BYTES;
     const end = from > frame.length ? from : from + view.getUint32(at + 4);
     if (end > frame.length) throw new CodecError('A frame of calls ends in the middle of one');

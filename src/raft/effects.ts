@@ -190,13 +190,7 @@ export type TransferResult =
     };
 
 export type TransferRefusal =
-  | 'notLeader'
-  | 'isSelf'
-  | 'notVoter'
-  | 'inProgress'
-  | 'silent'
-  | 'behind'
-  | 'diskStalled';
+  'notLeader' | 'isSelf' | 'notVoter' | 'inProgress' | 'silent' | 'behind' | 'diskStalled';
 
 /** `accepted`: the change is in the log and in force. It is committed when the membership at `index` is. */
 export type ChangeResult =

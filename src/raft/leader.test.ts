@@ -169,7 +169,7 @@ test('a message carries at most its size, and a larger entry goes alone', () => 
   for (const tag of [1, 2, 3, 4]) propose(core, tag);
   propose(core, 5, 3000);
   const sizes: number[] = [];
-  for (let match = 2; match < 6; ) {
+  for (let match = 2; match < 6;) {
     const [append] = sent(accept(core, N2, match), 'appendRequest');
     sizes.push(append?.message.entries.length ?? 0);
     match += sizes.at(-1)!; // pushed above

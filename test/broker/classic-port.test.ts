@@ -348,7 +348,7 @@ test('a client beyond the limit hears of it, and another one can come when one h
   match(refused.remark ?? '', /^The clients of address 127.0.0.1 are at their limit of 1 conn/);
   equal(await second.request(REQUEST.queryConsumerOffset), null, 'a refusal would mean no offset');
   first.close();
-  for (let code: number = CODE.systemBusy; code === CODE.systemBusy; ) {
+  for (let code: number = CODE.systemBusy; code === CODE.systemBusy;) {
     code = (await (await connect()).ask(9_999)).code;
   }
 });

@@ -252,7 +252,7 @@ test('nothing comes early, twice or not at all, whoever leads; recalled messages
       }
       await clock.advanceSettling(5_000);
       const got = [];
-      for (let batch = await receive({ batchSize: 32 }); batch.length > 0; ) {
+      for (let batch = await receive({ batchSize: 32 }); batch.length > 0;) {
         got.push(...batch);
         batch = await receive({ batchSize: 32 });
       }

@@ -108,7 +108,7 @@ test('after one poll at one group, lag counts the spans of all', async (t) => {
 test('any node browses the whole queue, and finds a message with its cluster offset', async (t) => {
   const { c, groups } = await zigzag(t);
   const seen: string[] = [];
-  for (let queueOffset = QueueOffset(1); queueOffset < 5; ) {
+  for (let queueOffset = QueueOffset(1); queueOffset < 5;) {
     const page = await c.call({
       kind: 'messageBrowse',
       topic: TOPIC,

@@ -116,7 +116,7 @@ function textOf(value: unknown): string {
 }
 
 function* recordsIn(payload: Uint8Array) {
-  for (let at = 0; at < payload.length; ) {
+  for (let at = 0; at < payload.length;) {
     const { kind, sizeBytes } = recordPlaceAt(viewOf(payload), at);
     yield { isMessage: kind === 'message', bytes: payload.subarray(at, at + sizeBytes) };
     at += sizeBytes;

@@ -51,7 +51,7 @@ export async function openScene(t: TestContext, options: Parameters<typeof openB
     consumeAll: async (request: Partial<ReceiveRequest> = {}) => {
       const { group = GROUP, topic = TOPIC } = request;
       const consumed: string[] = [];
-      for (let got = await fixture.receive(request); got.length > 0; ) {
+      for (let got = await fixture.receive(request); got.length > 0;) {
         consumed.push(...got.map(({ messageId }) => messageId));
         const handles = got.map(({ handle }) => handle);
         await serve({ kind: 'ack', group, topic, handles }, 'acked');

@@ -34,7 +34,7 @@ export async function openMovedQueue(t: TestContext) {
     /** Receives and acknowledges until no group gives anything; the latest group is asked first. */
     drain: async (): Promise<readonly string[]> => {
       const seen: string[] = [];
-      for (let count = -1; count < seen.length; ) {
+      for (let count = -1; count < seen.length;) {
         count = seen.length;
         for (const group of groups.all.toReversed().filter(({ isSilent }) => !isSilent)) {
           const messages = await poll(group);

@@ -97,7 +97,7 @@ export async function anArchivedCluster(
     drain: async (group = GROUP, more: Partial<ReceiveRequest> = {}) => {
       const keys: string[] = [];
       for (const at of groups.all) {
-        for (let idleCount = 0; idleCount < 2; ) {
+        for (let idleCount = 0; idleCount < 2;) {
           const messages = await receive(at, { group, ...more });
           if (messages.length === 0) idleCount++;
           else await ack(at, group, messages);
@@ -111,7 +111,7 @@ export async function anArchivedCluster(
       const queue = { group, topic: TOPIC, queueId };
       const how = { filter: { tags: [] }, countMax: 32, waitMs: 0 };
       const keys: string[] = [];
-      for (let queueOffset = QueueOffset(from); ; ) {
+      for (let queueOffset = QueueOffset(from); ;) {
         const pulled = await cluster.ask({ kind: 'pull', ...queue, ...how, queueOffset }, at);
         keys.push(...decodeMessageRecords(pulled.records).flatMap((each) => keysOf(each)));
         if (pulled.nextOffset === queueOffset) {

@@ -219,7 +219,7 @@ test('more retries than one batch are counted, and a new leader takes the confir
   const fixture = await withMessages(0);
   const { member, retried } = await pulling(fixture);
   await fixture.send(...Array.from({ length: count }, (_, at) => ({ messageId: `m${at}` })));
-  for (let left = count; left > 0; ) {
+  for (let left = count; left > 0;) {
     const messages = await member.take(TOPIC);
     await Promise.all(messages.map((message) => member.fail(message)));
     left -= messages.length;

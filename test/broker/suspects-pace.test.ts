@@ -22,7 +22,7 @@ async function open(messageIds: readonly string[]): Promise<Fixture> {
 
 async function fetchAll({ receive }: Fixture, clientId: string): Promise<DeliveredMessage[]> {
   const fetched: DeliveredMessage[] = [];
-  for (let count = -1; count < fetched.length; ) {
+  for (let count = -1; count < fetched.length;) {
     count = fetched.length;
     fetched.push(...(await receive({ autoRenew: true, batchSize: 32, clientId })));
   }
@@ -108,7 +108,7 @@ for (const at of [0, 999]) {
     const fixture = await open(messageIds);
     const done: DeliveredMessage[] = [];
     let crashCount = 0;
-    for (let idleCount = 0; idleCount < 3; ) {
+    for (let idleCount = 0; idleCount < 3;) {
       const fetched = await fetchAll(fixture, `life ${crashCount}`);
       if (ids(fetched).includes('lethal')) await kill(fixture, `life ${crashCount++}`);
       else if (fetched.length === 0) await fixture.clock.advanceSettling(1_000 * ++idleCount);

@@ -49,7 +49,7 @@ const attemptsOf = (messages: readonly DeliveredMessage[]) => messages.map((each
 async function live(fixture: Fixture, { polls, prolongs }: Shop, consumed: DeliveredMessage[]) {
   const fetch = async () => {
     const fetched: DeliveredMessage[] = [];
-    for (let count = -1; count < fetched.length; ) {
+    for (let count = -1; count < fetched.length;) {
       count = fetched.length;
       for (const poll of polls) {
         for (const each of await fixture.receive(poll))

@@ -15,8 +15,7 @@ type Calm =
   | { readonly kind: 'decide'; readonly pick: number; readonly decision: Decision }
   | { readonly kind: 'wait'; readonly ms: number };
 type Step =
-  | Calm
-  | { readonly kind: 'fall'; readonly fate: 'survive' | 'vanish'; readonly during: Calm };
+  Calm | { readonly kind: 'fall'; readonly fate: 'survive' | 'vanish'; readonly during: Calm };
 
 const pick = fc.nat(7);
 const decision = fc.constantFrom('commit' as const, 'rollback' as const);

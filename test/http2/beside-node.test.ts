@@ -68,7 +68,7 @@ function socketTo(take: (bytes: Buffer) => void): Duplex {
 function cutting(sizes: readonly number[], take: (bytes: Buffer) => void) {
   let turn = 0;
   return (bytes: Buffer): void => {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const piece = bytes.subarray(at, at + sizes[turn++ % sizes.length]!);
       at += piece.length;
       take(piece);

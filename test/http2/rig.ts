@@ -81,7 +81,7 @@ export class Rig {
 
   /** @param answersPings false: the clients are silent */
   pass(ms: number, answersPings = true): void {
-    for (const endMs = this.nowMs + ms; this.nowMs < endMs; ) {
+    for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += TICK_MS;
       this.transport.tick(this.nowMs);
       for (const client of this.#clients) {

@@ -23,7 +23,7 @@ export class MemoryKvStore implements KvStore {
     this.#sortedKeys ??= [...this.#rows.keys()].sort();
     const keys = this.#sortedKeys;
     let low = 0;
-    for (let high = keys.length; low < high; ) {
+    for (let high = keys.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (keys[middle]! < from)
         low = middle + 1; // below the length

@@ -105,7 +105,7 @@ export class RepairingLogs {
   async scrub({ log, repair }: Pick<RepairingLog, 'log' | 'repair'>): Promise<number> {
     let count = 0;
     for (const { firstIndex, lastIndex } of log.onDisk.segments()) {
-      for (let next = firstIndex; next <= lastIndex; ) {
+      for (let next = firstIndex; next <= lastIndex;) {
         const outcome = await log.onDisk.check(next, lastIndex, 512 * 1024);
         if (outcome.kind === 'gone') break;
         for (const damage of outcome.kind === 'damaged' ? outcome.damages : []) {

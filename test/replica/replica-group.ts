@@ -255,7 +255,7 @@ export class ReplicaGroup {
 
   /** No time passes. */
   async settle(): Promise<void> {
-    for (let quiet = 0; quiet < 3; ) {
+    for (let quiet = 0; quiet < 3;) {
       await new Promise((resolve) => setImmediate(resolve));
       this.clock.advance(0);
       quiet = this.network.deliver() === 0 ? quiet + 1 : 0;

@@ -135,7 +135,7 @@ export class RestoredGroup {
   async pass(byMs: number): Promise<void> {
     for (let passedMs = 0; passedMs < byMs; passedMs += STEP_MS) {
       this.clock.advance(STEP_MS);
-      for (let quiet = 0; quiet < 3; ) {
+      for (let quiet = 0; quiet < 3;) {
         await new Promise((resolve) => setImmediate(resolve));
         this.clock.advance(0);
         quiet = this.network.deliver() === 0 ? quiet + 1 : 0;

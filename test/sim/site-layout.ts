@@ -12,13 +12,7 @@ export interface SiteProfile {
 }
 
 export type SitePlan =
-  | 'switchOver'
-  | 'demote'
-  | 'promote'
-  | 'addStandby'
-  | 'relocate'
-  | 'setRule'
-  | 'lift';
+  'switchOver' | 'demote' | 'promote' | 'addStandby' | 'relocate' | 'setRule' | 'lift';
 
 export function locationAt(sites: SiteProfile, place: number): Record<SiteKind, string> {
   const [region = '', zone = ''] = (sites.locations[place] ?? '').split('/');

@@ -247,7 +247,7 @@ async function observeReplayed(node: StackNode, replica: RunningReplica) {
   const { nodeId, world } = node;
   const { log, state } = replica;
   const last = state.appliedIndex;
-  for (let next = LogIndex(world.observer.appliedMax + 1); next <= last; ) {
+  for (let next = LogIndex(world.observer.appliedMax + 1); next <= last;) {
     try {
       for (const entry of await log.readEntries(next, last, REPLAYED_SIZE_BYTES_MAX)) {
         const replayed = committedEntryOf(entry);

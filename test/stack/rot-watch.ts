@@ -107,7 +107,7 @@ async function damageOf({ running }: StackNode): Promise<readonly string[]> {
   if (running?.replica == null) return ['it does not run'];
   const { log, repair } = running.replica;
   for (const { firstIndex, lastIndex } of log.onDisk.segments()) {
-    for (let next = firstIndex; next <= lastIndex; ) {
+    for (let next = firstIndex; next <= lastIndex;) {
       const outcome = await log.onDisk.check(next, lastIndex, CHECK_SIZE_BYTES);
       if (outcome.kind === 'damaged') return outcome.damages.map(damageText);
       if (outcome.kind === 'gone') break;

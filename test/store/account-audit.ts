@@ -14,7 +14,7 @@ export function accountIn(state: DerivedState, topic: string): TopicAccount {
 
 export function lossesIn(state: DerivedState, topic: string): readonly Loss[] {
   const losses: Loss[] = [];
-  for (let from: number | null = 0; from !== null; ) {
+  for (let from: number | null = 0; from !== null;) {
     const request = { kind: 'topicLosses', topic, group: null, day: null, from } as const;
     const page = topicLossesOf({ state, groupId: '' }, request);
     losses.push(...page.losses);

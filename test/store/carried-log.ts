@@ -50,7 +50,7 @@ class Writer {
   fill() {
     const segmentOf = () =>
       Math.floor(this.chain.at(this.chain.lastIndex).desc.physicalOffset / segmentSizeBytes);
-    for (const first = segmentOf(); segmentOf() === first; ) {
+    for (const first = segmentOf(); segmentOf() === first;) {
       const place = { topic: 'b', queueId: 0, queueOffset: this.#fillerCount++ };
       const contents = { body: new Uint8Array(1_500), storeTimestampMs: CARRIED_MS + 1 };
       this.#append(messageRecord({ ...place, ...contents, messageId: 'filler' }), 'message');

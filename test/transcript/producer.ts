@@ -34,7 +34,7 @@ export class Producer {
 
   /** So that a new node has something to copy. */
   async fill(sizeBytes: number): Promise<void> {
-    for (let sentBytes = 0; sentBytes < sizeBytes; ) {
+    for (let sentBytes = 0; sentBytes < sizeBytes;) {
       const messages = Array.from({ length: FILL_BATCH_SIZE }, () =>
         this.#message(FILL_BODY_SIZE_BYTES),
       );

@@ -15,7 +15,7 @@ export async function followElsewhere(
   let next = first;
   let ofPart: BrokerError | null = null;
   // The deadline ends the loop.
-  for (let pauseMs: number = LIMITS.pauseMsMin; ; ) {
+  for (let pauseMs: number = LIMITS.pauseMsMin; ;) {
     try {
       return await ask(next);
     } catch (error) {

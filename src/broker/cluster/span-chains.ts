@@ -58,7 +58,7 @@ export async function followChain(
   visit: (brokerGroup: string) => Promise<readonly string[]>,
 ): Promise<void> {
   const asked = new Set(['']);
-  for (let next = first; next.length > 0; ) {
+  for (let next = first; next.length > 0;) {
     for (const each of next) asked.add(each);
     const named = new Set((await Promise.all(next.map(visit))).flat());
     next = [...named].filter((each) => !asked.has(each) && !isRetired(options, each));

@@ -157,7 +157,7 @@ export function joinedDrafts(parts: readonly Uint8Array[]): Uint8Array {
 /** @throws BrokerError when the bytes are not records */
 export function layoutsOf(drafts: DataView): readonly MessageLayout[] {
   const layouts: MessageLayout[] = [];
-  for (let at = 0; at < drafts.byteLength; ) {
+  for (let at = 0; at < drafts.byteLength;) {
     const layout = unlessCorrupt(messageLayoutAt, drafts, at);
     layouts.push(layout);
     at += layout.sizeBytes;

@@ -132,7 +132,7 @@ function scan(
   let group: ByteRange | null = null;
   let seen = 0;
   let userNames: Set<string> | null = null;
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const nameEnd = printableEnd(view, at, to);
     const firstEnd = tokenEnd(view, nameEnd + 1, to);
     const asciiEnd = printableEnd(view, firstEnd, to);

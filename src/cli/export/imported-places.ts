@@ -66,7 +66,7 @@ export class ImportedPlaces {
 
   async #search(imported: Imported, from: number): Promise<Known | null> {
     const { part, row } = imported;
-    for (let at = from; at < row.next; ) {
+    for (let at = from; at < row.next;) {
       const page = await this.#world.here.read(part, at, row.next);
       for (const message of page.messages) {
         const place = importedFrom(part, message);

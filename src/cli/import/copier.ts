@@ -297,7 +297,7 @@ const offsetOf = (record: Uint8Array): number =>
 function partsOf(records: Uint8Array): Buffer[] {
   const bytes = Buffer.from(records.buffer, records.byteOffset, records.length);
   const parts: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + Math.max(1, bytes.readUInt32BE(at));
     parts.push(bytes.subarray(at, end));
     at = end;

@@ -96,7 +96,7 @@ export class Destination {
     const min = Math.max(row.first, queues[row.queueId]?.min ?? 0);
     for (let to: number = row.next; to > min; to -= COPIES_PAGE_COUNT) {
       const page: Stamp[] = [];
-      for (let at = Math.max(min, to - COPIES_PAGE_COUNT); at < to; ) {
+      for (let at = Math.max(min, to - COPIES_PAGE_COUNT); at < to;) {
         const { records, next } = await this.ask({ kind: 'queueRead', ...place, from: at, to });
         for (const copy of decodeMessageRecords(records)) {
           const mark = sourcePlaceOf(copy);
@@ -112,7 +112,7 @@ export class Destination {
 
   /** A survey lists the topics in the order of their names. */
   async #survey(name: string) {
-    for (let afterTopic = name.slice(0, -1); ; ) {
+    for (let afterTopic = name.slice(0, -1); ;) {
       const request = { kind: 'exportSurvey', afterTopic, withoutTopics: false } as const;
       const { topics, hasMore, incarnation } = await this.ask(request);
       const found = topics.find(({ topic }) => topic === name);

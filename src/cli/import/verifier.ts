@@ -239,7 +239,7 @@ export class Verifier {
 
   async #read(comparisons: ReadonlyMap<string, QueueComparison>, part: QueuePart): Promise<void> {
     const { min, next } = part.queue;
-    for (let at = min; at < next; ) {
+    for (let at = min; at < next;) {
       const page = await this.#options.here.read(part, at, next);
       for (const message of page.messages) {
         const from = importedFrom(part, message);

@@ -222,7 +222,7 @@ export class Routes {
     const { deadlineAtMs } = course;
     const tried = new Set<string>();
     let last = new MessagingError(null, 'No node was tried');
-    for (let attemptCount = 0, busyCount = 0; ; ) {
+    for (let attemptCount = 0, busyCount = 0; ;) {
       const attemptMs = Math.min(deadlineAtMs - clock.monotonicMs(), CALLS.attemptMsMax + waitMs);
       const outcome = await tryNext(tried, { deadlineAtMs: clock.wallMs() + attemptMs, signal });
       if (outcome !== null && !(outcome instanceof MessagingError)) return outcome;

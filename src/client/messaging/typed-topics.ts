@@ -7,8 +7,7 @@ interface Issue {
 }
 
 type Verdict<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | { readonly issues: readonly Issue[] };
+  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
 
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly '~standard': {

@@ -14,7 +14,7 @@ export async function* messagesThere(
   from: number,
   to = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<StoredMessage, void> {
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const { records, next, end } = await there.pull(queue, at, 0);
     for (const message of decodeMessageRecords(records))
       if (message.queueOffset < to) yield message;

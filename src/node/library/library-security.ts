@@ -18,8 +18,7 @@ import { AUTHORIZATION_HEADER, signedHeaders } from '../../protocol/security/sig
 
 /** Keys from `mq-raft user add`, or a token from `mq-raft user token`. */
 export type ClientCredentials =
-  | { readonly accessKey: string; readonly secretKey: string }
-  | { readonly token: string };
+  { readonly accessKey: string; readonly secretKey: string } | { readonly token: string };
 
 export interface SecurityOptions {
   /** Default: anonymous, or the user of `cert`. */

@@ -11,8 +11,7 @@ import { type ServerSettings, type SettingTable, variableOf } from '../../config
 import { readText } from '../../io/node/read-text.ts';
 
 export type ServerStart<Table extends SettingTable> =
-  | { readonly kind: 'help'; readonly text: string }
-  | Settled<Table>;
+  { readonly kind: 'help'; readonly text: string } | Settled<Table>;
 
 export function settleServer<Table extends SettingTable>(
   server: ServerSettings<Table>,

@@ -89,7 +89,7 @@ interface Inflated {
 function inflateStreams(body: Uint8Array, sizeBytesMax: number): Uint8Array | 'beyondLimit' {
   const parts: Uint8Array[] = [];
   let leftBytes = sizeBytesMax;
-  for (let rest = body; beginsWithZlib(rest); ) {
+  for (let rest = body; beginsWithZlib(rest);) {
     if (parts.length === FRAME_COUNT_MAX) return 'beyondLimit';
     const options = { info: true, maxOutputLength: Math.max(1, leftBytes) };
     const { buffer, engine } = inflateSync(rest, options) as unknown as Inflated;

@@ -111,7 +111,7 @@ function repeat(out: Uint8Array, at: number, distance: number, length: number): 
   const end = at + length;
   if (end > out.length) throw new BeyondLimit('LZ4 frame: it grows too large');
   const start = at - distance;
-  for (let to = at; to < end; ) {
+  for (let to = at; to < end;) {
     const count = Math.min(to - start, end - to);
     out.copyWithin(to, start, start + count);
     to += count;

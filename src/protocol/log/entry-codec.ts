@@ -101,19 +101,13 @@ export interface EntryHeader {
  * contradict each other, or numbers beyond 2^53. `unknownType`: also an unknown flag or version.
  */
 export type EntryHeaderProblem =
-  | 'tooShort'
-  | 'badMagic'
-  | 'badHeaderCrc'
-  | 'unknownType'
-  | 'badLength';
+  'tooShort' | 'badMagic' | 'badHeaderCrc' | 'unknownType' | 'badLength';
 export type EntryProblem = EntryHeaderProblem | 'badPayloadCrc' | 'badPadding';
 
 export type EntryHeaderResult =
-  | { readonly kind: 'header'; readonly header: EntryHeader }
-  | { readonly kind: EntryHeaderProblem };
+  { readonly kind: 'header'; readonly header: EntryHeader } | { readonly kind: EntryHeaderProblem };
 export type EntryResult =
-  | { readonly kind: 'entry'; readonly header: EntryHeader }
-  | { readonly kind: EntryProblem };
+  { readonly kind: 'entry'; readonly header: EntryHeader } | { readonly kind: EntryProblem };
 
 /** @returns the whole entry, or only the header of a filler. */
 export function encodeEntry(fields: EntryFields, payload: Uint8Array): Uint8Array {

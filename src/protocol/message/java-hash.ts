@@ -15,7 +15,7 @@ export function javaHashCode(text: string): number {
 /** The hash of UTF-8 bytes. Only four-byte characters and invalid sequences need a string. */
 export function javaHashCodeAt(bytes: Buffer, from: number, to: number): number {
   let hash = 0;
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     let unit = bytes[at++]!; // the range lies within the bytes
     if (unit >= 0x80) {
       const tailCount = unit >= 0xe0 ? 2 : 1;

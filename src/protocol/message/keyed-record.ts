@@ -27,7 +27,7 @@ export interface OnceTexts {
 export function onceTextsIn(bytes: Buffer, view: DataView, draft: MessageLayout): OnceTexts {
   const texts: OnceTexts = { key: undefined, since: undefined };
   const end = draft.at + draft.sizeBytes;
-  for (let at = draft.propertiesAt; at < end; ) {
+  for (let at = draft.propertiesAt; at < end;) {
     const to = indexOfByte(view, VALUE_END_BYTE, at, end);
     if (KEY.beginsAt(view, at, to)) texts.key = bytes.toString('utf8', at + KEY.length, to);
     else if (SINCE.beginsAt(view, at, to))
@@ -43,7 +43,7 @@ const layout = emptyLayout();
 export function makeKeyed(bytes: Uint8Array, view: DataView, recordAt: number): number {
   const { propertiesAt, sizeBytes } = messageLayoutAt(view, recordAt, layout);
   let end = recordAt + sizeBytes;
-  for (let at = propertiesAt; at < end; ) {
+  for (let at = propertiesAt; at < end;) {
     const next = indexOfByte(view, VALUE_END_BYTE, at, end) + 1;
     if (SINCE.beginsAt(view, at, next) || STORED.beginsAt(view, at, next)) {
       bytes.copyWithin(at, next, end);

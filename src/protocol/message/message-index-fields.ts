@@ -135,7 +135,7 @@ export class MessageIndexReader implements MessageIndexFields {
     this.#type.set(0, 0);
     this.#messageGroup.set(0, 0);
     this.#liteOrderKey.set(0, 0);
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const nameEnd = indexOfByte(view, NAME_END_BYTE, at, end);
       if (nameEnd === end) break;
       const from = nameEnd + 1;

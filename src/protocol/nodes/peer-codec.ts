@@ -281,7 +281,7 @@ function readEntries(bytes: Uint8Array, prev: EntryId): ReceivedEntry[] | string
   const entries: ReceivedEntry[] = [];
   let before = prev;
   let headerCrcBefore: number | null = null;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const decoded = decodeEntryHeader(bytes, at);
     if (decoded.kind !== 'header') return `the entry after ${before.index} is bad: ${decoded.kind}`;
     const { desc, chainCrc, headerCrc } = decoded.header;

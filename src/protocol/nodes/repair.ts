@@ -84,7 +84,7 @@ export function splitEntries(
   bytes: Uint8Array,
 ): readonly { readonly desc: EntryDesc; readonly bytes: Uint8Array }[] | string {
   const entries: { desc: EntryDesc; bytes: Uint8Array }[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const decoded = decodeEntryHeader(bytes, at);
     if (decoded.kind !== 'header') return `it sent an invalid entry: ${decoded.kind}`;
     const { desc } = decoded.header;

@@ -31,7 +31,7 @@ export function decodeBatchBody(bytes: Uint8Array, countMax: number): readonly B
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const view = viewOf(bytes);
   const messages: BatchedMessage[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     if (messages.length === countMax) {
       throw new CorruptionError(`The batch has more than ${countMax} messages`);
     }

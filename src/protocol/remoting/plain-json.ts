@@ -65,7 +65,7 @@ export function unescapeText(
   target: ByteBuilder,
   isAscii: boolean,
 ): number {
-  for (let at = from; at < end; ) {
+  for (let at = from; at < end;) {
     const byte = view.getUint8(at);
     if (byte === QUOTE) return at;
     if (byte === BACKSLASH) {

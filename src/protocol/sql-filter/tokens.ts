@@ -48,7 +48,7 @@ const HINTS: Readonly<Record<string, Worded>> = {
 /** @throws SqlFilterError */
 export function tokensOf(source: string): readonly Token[] {
   const tokens: Token[] = [];
-  for (let at = blankEnd(source, 0); at < source.length; ) {
+  for (let at = blankEnd(source, 0); at < source.length;) {
     const token = tokenAt(source, at);
     tokens.push(token);
     at = blankEnd(source, token.end);

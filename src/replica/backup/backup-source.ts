@@ -139,7 +139,7 @@ export class BackupSource implements BackupNode {
     if (first > 1 && known !== prevHeaderCrc) {
       throw refused(`its entry ${first - 1} differs from that of this backup`);
     }
-    for (let next = first; next <= pull.lastIndex; ) {
+    for (let next = first; next <= pull.lastIndex;) {
       await this.#committed(next);
       const to = LogIndex(Math.min(core.commitIndex, pull.lastIndex));
       const entries = await this.#sound(() => log.readEntries(next, to, BACKUP_CHUNK_SIZE_BYTES));

@@ -147,7 +147,7 @@ export class StateRebuilder {
   }
 
   async *#entries(from: LogIndex, to: LogIndex): AsyncGenerator<CommittedEntry> {
-    for (let next = from; next <= to; ) {
+    for (let next = from; next <= to;) {
       await this.#options.beforeRead?.();
       if (this.#closed) throw new EntriesGone('A state that is being closed', next);
       this.#report({ kind: 'rebuild', unit: 'entries', done: next - from, total: to - from + 1 });

@@ -106,7 +106,7 @@ class Verifier {
     let [readBytes, damageCount, isFromDevice] = [0, 0, true];
     const damages: string[] = [];
     for (const extent of extents) {
-      for (let next = extent.firstIndex; next <= extent.lastIndex; ) {
+      for (let next = extent.firstIndex; next <= extent.lastIndex;) {
         const outcome = await onDisk.check(next, extent.lastIndex, SCRUB_READ_SIZE_BYTES);
         // The entries were truncated or compacted meanwhile.
         if (outcome.kind === 'gone') break;

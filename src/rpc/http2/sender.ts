@@ -67,7 +67,7 @@ export class Sender {
 
   /** Sends what fits in full frames at once, and keeps a copy of the rest. */
   sendBytes(stream: SendingStream, bytes: Uint8Array): void {
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const sizeBytes = Math.min(bytes.length - from, this.#roomFor(stream));
       if (stream.unsent !== null || sizeBytes <= 0) {
         const rest = new Loan(bytes.length - from);
@@ -130,7 +130,7 @@ export class Sender {
     const { unsent } = stream;
     invariant(unsent !== null && sizeBytes > 0, 'a stream that is served has bytes and room');
     let at = this.#beginFrame(stream, sizeBytes);
-    for (const end = at + sizeBytes; at < end; ) {
+    for (const end = at + sizeBytes; at < end;) {
       const piece = unsent[0]!;
       const part = piece.length <= end - at ? piece : piece.subarray(0, end - at);
       this.#output.bytes.set(part, at);

@@ -263,7 +263,7 @@ class Model {
       outline.termStarts,
       starts.map(({ desc: { index, term } }) => ({ index, term })),
     );
-    for (let at = 0; at < old.length; ) {
+    for (let at = 0; at < old.length;) {
       this.seen.add('old');
       const { index, physicalOffset } = old[at]!.desc;
       const record = await this.steps.until(log.readRecord(physicalOffset, 64));

@@ -135,7 +135,7 @@ test('compaction frees a segment in steps, and a read beside it is whole or gone
   const { desc } = baseAt(chain, segmentSizeBytes);
   await using segment = await open(join(directory, 'data', '00000000000000000000.seg'), 'r');
   const readUntilGone = async () => {
-    for (const { index } = desc!.last; ; ) await log.readEntries(LogIndex(index - 1), index, 1);
+    for (const { index } = desc!.last; ;) await log.readEntries(LogIndex(index - 1), index, 1);
   };
   await Promise.all([assert.rejects(readUntilGone, EntriesGone), log.compact(desc!)]);
   assert.equal((await segment.stat()).size, FREE_STEP_SIZE_BYTES);

@@ -168,7 +168,7 @@ export class EntryReader {
   ): StoredEntry[] {
     const entries: StoredEntry[] = [];
     let { index, headerCrc } = span.before;
-    for (let at = 0; index < span.last.index; ) {
+    for (let at = 0; index < span.last.index;) {
       index = advance(index, 1);
       const decoded = decodeEntryHeader(bytes, at);
       if (decoded.kind !== 'header') throw this.#damage(index, span, at, decoded.kind);

@@ -37,7 +37,7 @@ export async function compareRows(options: CompareOptions): Promise<RowCompariso
     if (differences.length >= DIFFERENCES_TOLD_MAX) return;
     differences.push(`table ${tableOf(key)}, key ${hexOf(key)}: ${what}`);
   };
-  for (let from: KvKey | null = FIRST_KEY; from !== null; ) {
+  for (let from: KvKey | null = FIRST_KEY; from !== null;) {
     const [ours, theirs] = [pageOf(found, from), pageOf(expected, from)];
     // Beyond the end of the shorter page, one database's rows are not known yet.
     const end = endOf(ours, theirs);

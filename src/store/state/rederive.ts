@@ -81,7 +81,7 @@ export async function rederive(options: RederiveOptions): Promise<Rederived> {
     onEvent: () => assert(false, 'an empty database is usable'),
   });
   // The derivation follows at the caller's pace for as long as that closes the gap.
-  for (let before = Number.POSITIVE_INFINITY; ; ) {
+  for (let before = Number.POSITIVE_INFINITY; ;) {
     const gap = live.appliedIndex - state.appliedIndex;
     if (gap <= 0 || gap > before / 2) break;
     before = gap;
@@ -111,7 +111,7 @@ class Comparison {
 
   async run(): Promise<Rederived> {
     const { slice: limits = COMPARED_SLICE } = this.#options;
-    for (let from = FIRST_KEY; from !== END_KEY; ) {
+    for (let from = FIRST_KEY; from !== END_KEY;) {
       const [index, slice] = await this.#looking(
         async (view) =>
           [appliedIndexOf(view), await RowSlice.read(view, from, limits, this.#breathe)] as const,
@@ -211,7 +211,7 @@ type Rows = Pick<KvView, 'range'>;
 /** Supplies the entries for installing the snapshot. */
 function entriesIn({ log, onProgress, breathe }: RederiveOptions): InstallSource['entries'] {
   return async function* (from, to) {
-    for (let next = from; next <= to; ) {
+    for (let next = from; next <= to;) {
       const entries = await log.readEntries(next, to, REDERIVE_READ_SIZE_BYTES);
       let sizeBytes = 0;
       for (const entry of entries) {

@@ -46,7 +46,7 @@ export class RowSlice {
   *range(from: KvKey, to: KvKey): Generator<KvRow> {
     const rows = this.#rows;
     let low = 0;
-    for (let high = rows.length; low < high; ) {
+    for (let high = rows.length; low < high;) {
       const middle = (low + high) >>> 1;
       if ((rows[middle]?.key ?? from) < from) low = middle + 1;
       else high = middle;

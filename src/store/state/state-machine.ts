@@ -257,7 +257,7 @@ export class StateMachine extends StateReader implements DerivedState {
     const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.byteLength);
     const view = viewOf(payload);
     const { commandOf, commands = COMMANDS } = this.#options.rules ?? standardApplyRules;
-    for (let at = 0; at < payload.length; ) {
+    for (let at = 0; at < payload.length;) {
       const offset = advance(payloadOffset, at);
       if (isMessageAt(view, at)) {
         const message = this.#message.read(bytes, view, at);

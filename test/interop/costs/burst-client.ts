@@ -42,7 +42,7 @@ export class BurstClient {
     for (const id of ids) {
       while (!this.#heard.stream(id).isEnded) await once(this.#socket, 'data');
       equal(this.#heard.status(id), '0');
-      for (let rest = this.#heard.body(id); rest.length > 0; ) {
+      for (let rest = this.#heard.body(id); rest.length > 0;) {
         const end = PREFIX_BYTES + rest.readUInt32BE(1);
         responses.push(responseDeserialize(rest.subarray(PREFIX_BYTES, end)) as Response);
         rest = rest.subarray(end);

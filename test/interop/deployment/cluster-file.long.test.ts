@@ -191,7 +191,7 @@ async function assertRevoked({ run, site }: Operator): Promise<void> {
 /** Voters, standbys, name servers and the archiver get each of the three files by the printed line. */
 async function rotateKey({ run }: Operator): Promise<void> {
   await run("cp payments/access.key stolen.key && echo 'key-generation: 2' >> cluster.yaml");
-  for (let said = ''; !said.includes('done: cluster payments matches'); ) {
+  for (let said = ''; !said.includes('done: cluster payments matches');) {
     said = await run('mq-raft cluster apply cluster.yaml --yes --no-wait 2>&1');
     for (const line of said.match(/(?<=^ *)(for host|ssh) .*/gm) ?? []) await run(line);
   }

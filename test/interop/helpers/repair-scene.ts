@@ -43,7 +43,7 @@ export function segmentNames(cluster: TestCluster, nodeId: string): readonly str
 export function entriesOf(cluster: TestCluster, nodeId: string): readonly EntryDesc[] {
   const bytes = readFileSync(join(dataOf(cluster, nodeId), segmentNames(cluster, nodeId)[0]!));
   const entries: EntryDesc[] = [];
-  for (let at = 4096; at + 64 <= bytes.length; ) {
+  for (let at = 4096; at + 64 <= bytes.length;) {
     if (bytes.readUInt32BE(at) !== ENTRY_MAGIC) break;
     const decoded = decodeEntryHeader(bytes, at);
     if (decoded.kind !== 'header') break;

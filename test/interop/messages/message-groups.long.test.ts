@@ -160,7 +160,7 @@ class OrderedLoad {
   }
 
   async #run(messageGroup: string): Promise<void> {
-    for (let number = 0; !this.#isStopping; ) {
+    for (let number = 0; !this.#isStopping;) {
       const body = Buffer.from(`${messageGroup} ${number}`);
       try {
         await this.producer.send({ topic: TOPIC, messageGroup, body });

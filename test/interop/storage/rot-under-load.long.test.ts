@@ -18,7 +18,7 @@ const NODE_IDS = ['n1', 'n2', 'n3'] as const;
 /** Where the entries of the first segment begin, in the file. */
 function entryPlacesIn(bytes: Uint8Array): readonly number[] {
   const places: number[] = [];
-  for (let at = SEGMENT_HEADER_SIZE_BYTES; at < bytes.length; ) {
+  for (let at = SEGMENT_HEADER_SIZE_BYTES; at < bytes.length;) {
     const decoded = decodeEntryHeader(bytes, at);
     if (decoded.kind !== 'header') break;
     places.push(at);

@@ -145,7 +145,7 @@ export class GrpcWire {
         write: (element: object) =>
           call.cancelled || elements.push(Buffer.from(codec.responseSerializeShared(element, 0))),
         writeFramed: (shared: Uint8Array) => {
-          for (let rest = Buffer.from(shared); rest.length > 0 && !call.cancelled; ) {
+          for (let rest = Buffer.from(shared); rest.length > 0 && !call.cancelled;) {
             const end = PREFIX_BYTES + rest.readUInt32BE(1);
             elements.push(rest.subarray(PREFIX_BYTES, end));
             rest = rest.subarray(end);

@@ -233,7 +233,7 @@ export class Operator {
     const { has, ledger, timeline } = this.#world;
     const asked = { group, countMax: 256, ...(has('follower reads') && { allowsFollower: true }) };
     const known: KnownLetter[] = [];
-    for (let from = QueueOffset(0); ; ) {
+    for (let from = QueueOffset(0); ;) {
       const page = await this.ask({ kind: 'deadLetterList', ...asked, from }, brokerGroup);
       for (const letter of page?.letters ?? []) {
         const isCompressed = letter.bodyEncoding === 'gzip';

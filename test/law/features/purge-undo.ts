@@ -89,7 +89,7 @@ async function lossesIn(
 ) {
   const request = { kind: 'topicLosses', topic, group, day: null, withPlaces: true } as const;
   const losses: Loss[] = [];
-  for (let from = 0; ; ) {
+  for (let from = 0; ;) {
     const page = await operator.ask({ ...request, from }, brokerGroup);
     if (page === null) return null;
     losses.push(...page.losses);

@@ -97,7 +97,7 @@ async function declare(stage: Stage, name: string): Promise<string> {
   await stage.meanwhile(random.below(PAUSE_MS_MAX));
   const request = { kind: 'lossDeclare', brokerGroups: [name], actor: 'ann' } as const;
   const goOn = patience(timeline);
-  for (let told = ''; ; ) {
+  for (let told = ''; ;) {
     const { heir, isDone, waits } = known(await operator.ask(request, random.pick(cluster.names)));
     if (isDone) {
       trouble(stage, `${name} is declared lost, and ${heir} is its heir`);

@@ -40,7 +40,7 @@ export class StateTable {
   /** The choices from the first state to this one. */
   pathTo(id: number): readonly number[] {
     const path: number[] = [];
-    for (let at = id; at !== 0; ) {
+    for (let at = id; at !== 0;) {
       const parent = this.#parents[at];
       const choice = this.#choices[at];
       assert(parent !== undefined && choice !== undefined, 'a state was reached', () => ({ at }));

@@ -37,8 +37,7 @@ export interface PeopleOptions {
 
 /** The command line brings an ID token, and a browser the address to which the provider has sent it back. */
 export type ProviderProof =
-  | { readonly idToken: string }
-  | (CodeFlowSecrets & { readonly callbackUrl: string });
+  { readonly idToken: string } | (CodeFlowSecrets & { readonly callbackUrl: string });
 
 export interface SignedIn {
   readonly token: string;

@@ -153,10 +153,10 @@ export class SendAdmission {
     const nowMs = this.#clock.monotonicMs();
     this.#stepBytes = 0;
     // Invalid sends do not begin, and must end the step too.
-    for (let stepBytes = 0; stepBytes < LIMITS.stepBytes && this.#window.hasRoom; ) {
+    for (let stepBytes = 0; stepBytes < LIMITS.stepBytes && this.#window.hasRoom;) {
       const line = this.#turns.shift()?.[0];
       if (line === undefined) break;
-      for (const endBytes = stepBytes + LIMITS.turnBytes; stepBytes < endBytes; ) {
+      for (const endBytes = stepBytes + LIMITS.turnBytes; stepBytes < endBytes;) {
         this.#dropLate(line, nowMs);
         if (line.first === null) break;
         const { atMs, send } = this.#shift(line, line.first);

@@ -76,7 +76,7 @@ export function asDelivered(records: Uint8Array, clusterName: string): Uint8Arra
 
 function layoutsOf(view: DataView): readonly MessageLayout[] {
   const layouts: MessageLayout[] = [];
-  for (let at = 0; at < view.byteLength; ) {
+  for (let at = 0; at < view.byteLength;) {
     const layout = messageLayoutAt(view, at);
     layouts.push(layout);
     at += layout.sizeBytes;

@@ -133,7 +133,7 @@ export class PlainMessages {
   #readBatch(view: DataView, from: number, to: number, overheadBytes: number): boolean {
     const texts = this.#texts;
     let sizeBytes = to - from;
-    for (let at = from; at < to; ) {
+    for (let at = from; at < to;) {
       const place = batchedPlaceAt(view, at, to);
       sizeBytes += overheadBytes;
       if (place === null || place.flag !== 0 || sizeBytes > JOINT_CALLS.sizeBytesMax) return false;
@@ -168,7 +168,7 @@ function plainIdOf(properties: ByteBuilder, from: number): PlainProperties | nul
   if (properties.length === from) return null;
   if (properties.bytes[properties.length - 1] !== VALUE_END_BYTE) properties.u8(VALUE_END_BYTE);
   const { bytes, view, length } = properties;
-  for (let at = from; at < length; ) {
+  for (let at = from; at < length;) {
     const next = indexOfByte(view, VALUE_END_BYTE, at, length) + 1;
     if (WAIT_PROPERTY.beginsAt(view, at, next)) {
       if (next < length) bytes.copyWithin(at, next, length);

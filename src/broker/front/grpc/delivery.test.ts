@@ -50,7 +50,7 @@ const DELIVERY = { attempt: 2, handle: 'h', invisibleMs: 1, queueOffset: QueueOf
 
 function elementsOf(deliveries: readonly (DeliveredMessage | StoredDelivery)[]): readonly object[] {
   const elements: object[] = [];
-  for (let rest = Buffer.from(framedMessages(deliveries, CONSUMER)); rest.length > 0; ) {
+  for (let rest = Buffer.from(framedMessages(deliveries, CONSUMER)); rest.length > 0;) {
     equal(rest[0], 0);
     const end = 5 + rest.readUInt32BE(1);
     elements.push(ELEMENT.decode(rest.subarray(5, end)));

@@ -144,7 +144,7 @@ class Encoder {
   #writeUserProperties(): void {
     const end = layout.propertiesAt + layout.propertiesSizeBytes;
     ranges.fill(0);
-    for (let at = layout.propertiesAt; at < end; ) {
+    for (let at = layout.propertiesAt; at < end;) {
       const nameEnd = indexOfByte(this.#view, NAME_END_BYTE, at, end);
       if (nameEnd === end) break;
       const to = indexOfByte(this.#view, VALUE_END_BYTE, nameEnd, end);

@@ -56,7 +56,7 @@ export class BlockAppender {
     const memory = this.#memory;
     const writeBlocks = (start: number, blocks: Uint8Array): void =>
       isCached ? file.write(start, blocks) : file.writeUncached(start, blocks);
-    for (let at = from; at < end; ) {
+    for (let at = from; at < end;) {
       const start = blockStartOf(at);
       const sizeBytes = Math.min(end - start, memory.length);
       const blocks = memory.subarray(0, blockEndOf(sizeBytes));

@@ -83,7 +83,7 @@ export class OpenFile implements AppendTarget {
 
   /** Retries short writes until everything is written or an error occurs. */
   #writeAll(fd: number, position: number, bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       at += attempt('write', this.#path, () =>
         writeSync(fd, bytes, at, bytes.length - at, position + at),
       );

@@ -77,7 +77,7 @@ test('an end without a reader comes all the same, and one with a reader shows th
   const stuck = new LineOutput(writer);
   while (stuck.droppedCount === 0) stuck.write(`${'x'.repeat(1_000)}\n`);
   stuck.end('unheard\n');
-  for (let text = 'x'; text !== ''; ) text = read();
+  for (let text = 'x'; text !== '';) text = read();
   new LineOutput(writer).end('heard\n');
   equal(read(), 'heard\n');
 });

@@ -157,7 +157,7 @@ class S3Store implements ObjectStore {
     const more = Delimiter === undefined && {
       OptionalObjectAttributes: ['RestoreStatus' as const],
     };
-    for (let ContinuationToken: string | undefined; ; ) {
+    for (let ContinuationToken: string | undefined; ;) {
       const command = new ListObjectsV2Command({ ...asked, ...more, ContinuationToken });
       const page = await this.#explained('GET', this.#client.send(command, this.#options));
       // The SDK takes any XML, or no body at all, for an empty listing.

@@ -16,7 +16,7 @@ export function childrenOf(element: Element | undefined): Generator<Element> {
 /** The library reads the head of each element, and leaves its contents alone. */
 export function* elementsOf(bytes: Buffer): Generator<Element> {
   const { BaseBlock } = x509Libraries();
-  for (let rest = bytes; rest.length > 0; ) {
+  for (let rest = bytes; rest.length > 0;) {
     const { idBlock, lenBlock } = new BaseBlock();
     // No tag of a list or a certificate has more than one byte.
     const isTagged = idBlock.fromBER(rest, 0, 1) === 1;

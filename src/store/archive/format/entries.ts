@@ -21,7 +21,7 @@ export interface Entry {
 
 /** Decodes the entries of a block whose hash was checked. */
 export function* entriesIn(block: Uint8Array): Generator<Entry> {
-  for (let at = 0; at < block.length; ) {
+  for (let at = 0; at < block.length;) {
     const decoded = decodeEntryHeader(block, at);
     if (decoded.kind !== 'header')
       throw new CorruptionError(`A block has no entry at ${at}: ${decoded.kind}`);
@@ -51,7 +51,7 @@ export function visitRecords(entry: Entry, visitor: RecordVisitor): void {
   const payload = payloadOf(entry);
   const view = viewOf(payload);
   const start = entry.desc.physicalOffset + ENTRY_HEADER_SIZE_BYTES;
-  for (let at = 0; at < payload.length; ) {
+  for (let at = 0; at < payload.length;) {
     const { kind, sizeBytes } = recordPlaceAt(view, at);
     if (kind === 'newer') throw newerRecordAt(view, at);
     if (kind === 'message')

@@ -141,7 +141,7 @@ class Search {
       const seen = this.#seen;
       const isForked = seen !== null && incarnationOf(piece.to.term) > incarnationOf(seen.term);
       if (isForked) for (const entry of await entriesOf(archive, piece)) this.#take(piece, entry);
-      for (let next = 0; !isForked; ) {
+      for (let next = 0; !isForked;) {
         if (termCount !== this.#terms.size) {
           termCount = this.#terms.size;
           const look = async (each: Piece) =>

@@ -133,7 +133,7 @@ function noteSecurity(entry: Entry, security: BackupSecurity): void {
   if (entry.desc.type !== 'data') return;
   const payload = payloadOf(entry);
   const view = viewOf(payload);
-  for (let at = 0; at < payload.length; ) {
+  for (let at = 0; at < payload.length;) {
     const { kind, sizeBytes } = recordPlaceAt(view, at);
     if (kind === 'command') security.onCommand(payload, at);
     at += sizeBytes;

@@ -113,7 +113,7 @@ export class StreamWriter {
       const { index, headerCrc: prevHeaderCrc } = start.to;
       const pull = { holder, firstIndex: index + 1, lastIndex, prevHeaderCrc, bytesPerSecond: 0 };
       for await (const bytes of index < lastIndex ? node.entries(pull, signal) : []) {
-        for (let at = 0; at < bytes.length; ) {
+        for (let at = 0; at < bytes.length;) {
           if (builder.isFull && !(await write(builder.latestMs))) return;
           const entry = entryAfter(builder.carried.to, bytes, at, segmentSizeBytes);
           builder.add(entry);

@@ -141,7 +141,7 @@ export class EntryLocator {
     isWanted: (next: EntryRange) => boolean,
   ): Promise<readonly EntryRange[]> {
     const spans: EntryRange[] = [];
-    for (let place = first; this.has(place); ) {
+    for (let place = first; this.has(place);) {
       const isRecent = isAfter(place, this.table.base);
       for (const span of isRecent ? this.#recentSpans(place) : await this.#oldSpans(place)) {
         if (spans.length > 0 && !isWanted(span)) return spans;
@@ -206,7 +206,7 @@ export class EntryLocator {
     const { table } = this;
     const before = table.base;
     const termStarts: EntryId[] = [];
-    for (let { index, term } = before; term < last.term; ) {
+    for (let { index, term } = before; term < last.term;) {
       index = advance(index, 1);
       if (table.termOf(index) === term) continue;
       term = table.termOf(index);

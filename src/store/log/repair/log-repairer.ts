@@ -287,7 +287,7 @@ export class LogRepairer implements RepairSource {
   #upToJoin(entries: readonly CheckedEntry[], firstIndex: LogIndex): readonly CheckedEntry[] {
     const ends = new Map(this.#regions.toReversed().map(({ tip }) => [tip.index, tip]));
     let first = entries.length;
-    for (let isClosed = false; first > 0 && !isClosed; ) {
+    for (let isClosed = false; first > 0 && !isClosed;) {
       const entry = entries[first - 1]!; // within bounds
       if (entry.desc.index < firstIndex) break;
       first -= 1;

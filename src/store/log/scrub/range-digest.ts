@@ -28,7 +28,7 @@ export async function rangeDigest(
   const hash = createHash('sha256');
   // This runs all the time under load, and a fresh buffer for each read would cost more than the hash.
   const reused = new Uint8Array(DIGEST_READ_SIZE_BYTES);
-  for (let next = from; next <= to; ) {
+  for (let next = from; next <= to;) {
     const outcome = await log.check(next, to, reused.length, reused);
     if (outcome.kind === 'damaged') return { kind: 'damaged', damages: outcome.damages };
     if (outcome.kind === 'gone') return outcome;

@@ -26,7 +26,7 @@ async function checkAll({ onDisk }: CommitLog, sizeBytesMax = 1024): Promise<Che
   const damages: LogDamage[] = [];
   let [readBytes, entryCount, isFlaky] = [0, 0, false];
   for (const { firstIndex, lastIndex } of onDisk.segments()) {
-    for (let next = firstIndex; next <= lastIndex; ) {
+    for (let next = firstIndex; next <= lastIndex;) {
       const outcome = await onDisk.check(next, lastIndex, sizeBytesMax);
       assert.notEqual(outcome.kind, 'gone');
       if (outcome.kind === 'gone') break;

@@ -75,7 +75,7 @@ async function tipsOf(
 ): Promise<readonly Tip[]> {
   const tips: Tip[] = [];
   // The loop ends when the chain has no further tip.
-  for (let next = from; ; ) {
+  for (let next = from; ;) {
     const more = await chain.tipsFrom(next);
     const reached = tips.at(-1);
     if (reached !== undefined && !chain.holds(reached)) return [];

@@ -85,7 +85,7 @@ export class TailCache {
   within(from: LogIndex, to: LogIndex, sizeBytesMax: number): readonly StoredEntry[] | null {
     const entries: StoredEntry[] = [];
     let sizeBytes = 0;
-    for (let entry = this.at(from); entry !== null && entry.desc.index <= to; ) {
+    for (let entry = this.at(from); entry !== null && entry.desc.index <= to;) {
       sizeBytes += entry.bytes.length;
       if (entries.length > 0 && sizeBytes > sizeBytesMax) break;
       entries.push(entry);

@@ -26,7 +26,7 @@ export function planBatches(
   headerOf: (segment: PhysicalOffset, firstIndex: LogIndex) => Uint8Array,
 ): readonly PlannedBatch[] {
   const plan = new Plan();
-  for (let at = 0; at < entries.length; ) {
+  for (let at = 0; at < entries.length;) {
     const { desc } = entries[at]!; // below the length
     const segment = segmentStartOf(desc.physicalOffset, segmentSizeBytes);
     let position = desc.physicalOffset - segment;

@@ -236,7 +236,7 @@ async function surveySegments(
           'and start at a multiple of that size. Move the file away',
       );
     }
-    for (let missing = first + segments.length * segmentSizeBytes; missing < start; ) {
+    for (let missing = first + segments.length * segmentSizeBytes; missing < start;) {
       segments.push(PhysicalOffset(missing));
       shortages.set(PhysicalOffset(missing), 0);
       missing += segmentSizeBytes;

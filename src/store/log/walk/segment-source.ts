@@ -110,7 +110,7 @@ async function readByPage(
   unreadable: UnreadablePlaces,
 ): Promise<Uint8Array> {
   const whole = new Uint8Array(sizeBytes);
-  for (let at = 0; at < sizeBytes; ) {
+  for (let at = 0; at < sizeBytes;) {
     // Reads end on page boundaries, so that a bad page is always counted under the same key.
     const inPage = (position + at) % DISK_PAGE_SIZE_BYTES;
     const pieceSizeBytes = Math.min(DISK_PAGE_SIZE_BYTES - inPage, sizeBytes - at);

@@ -89,7 +89,7 @@ export class BackupLogWriter {
   async append(bytes: Uint8Array): Promise<void> {
     const { identity } = this.#options;
     const { segmentSizeBytes } = identity;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const { desc, bytes: entry, tip } = entryAfter(this.#tip, bytes, at, segmentSizeBytes);
       const start = segmentStartOf(desc.physicalOffset, segmentSizeBytes);
       const position = desc.physicalOffset - start;

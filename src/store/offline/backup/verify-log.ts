@@ -196,7 +196,7 @@ class LogVerifier {
     }
     if (desc.type !== 'data') return;
     const view = viewOf(payload);
-    for (let at = 0; at < payload.length; ) {
+    for (let at = 0; at < payload.length;) {
       const place = recordPlaceAt(view, at);
       if (place.kind === 'message') this.#messageCount += 1;
       if (place.kind === 'command') this.#options.security?.onCommand(payload, at);

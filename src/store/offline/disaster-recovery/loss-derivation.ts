@@ -239,7 +239,7 @@ function* storeTimesIn({ header, body }: WalkedEntry): Generator<number> {
   const { payload } = body;
   const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.byteLength);
   const view = viewOf(payload);
-  for (let at = 0; at < payload.length; ) {
+  for (let at = 0; at < payload.length;) {
     const place = recordPlaceAt(view, at);
     if (place.kind === 'message') yield messageIndexFieldsAt(bytes, view, at).storeTimestampMs;
     at += place.sizeBytes;

@@ -69,7 +69,7 @@ export async function searchAuditTrail(
 async function* chunksFromEnd(disk: ReadDisk, folder: string): AsyncGenerator<Buffer> {
   for (const file of auditFilesIn(await disk.list(folder)).toReversed()) {
     const path = `${folder}/${file}`;
-    for (let end = (await disk.sizeOf(path)) ?? 0; end > 0; ) {
+    for (let end = (await disk.sizeOf(path)) ?? 0; end > 0;) {
       const start = Math.max(0, end - CHUNK_SIZE_BYTES);
       const bytes = Buffer.from(await disk.read(path, start, end - start));
       const partial = start === 0 ? 0 : bytes.subarray(0, -1).indexOf(NEWLINE) + 1;

@@ -187,8 +187,7 @@ async function withFlip(bytes: Uint8Array, at: number, act: () => Promise<void>)
 }
 
 type Decision =
-  | { readonly opens: number; readonly tornBytes: number }
-  | { readonly refuses: string };
+  { readonly opens: number; readonly tornBytes: number } | { readonly refuses: string };
 
 function said(startup: Inspected['startup']): Decision {
   assert.ok(startup !== null);

@@ -62,11 +62,7 @@ export interface UnreadableEntries extends EntryRange {
 }
 
 export type LostItem =
-  | LostMessage
-  | LostAcknowledgement
-  | LostDecision
-  | LostChange
-  | UnreadableEntries;
+  LostMessage | LostAcknowledgement | LostDecision | LostChange | UnreadableEntries;
 
 /** Commands that brokers and consumers write again by themselves. All others are listed, including any added later. */
 const ROUTINE: ReadonlySet<Command['kind']> = new Set([

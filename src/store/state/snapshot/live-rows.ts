@@ -121,7 +121,7 @@ function messageListChunk(view: KvView, number: number): Uint8Array {
 /** Reads in pages, so that no iteration stays open while the caller does something else. */
 export function* tableRows(view: Pick<KvView, 'range'>, table: string): Generator<KvRow> {
   const end = prefixEnd(table);
-  for (let from = table; ; ) {
+  for (let from = table; ;) {
     const page: KvRow[] = [];
     for (const row of view.range(from, end)) {
       page.push(row);

@@ -123,7 +123,7 @@ export class ChunkWriter {
   /** @returns the chunks that are full now; they belong to the caller */
   write(bytes: Uint8Array): readonly Uint8Array[] {
     const full: Uint8Array[] = [];
-    for (let from = 0; from < bytes.length; ) {
+    for (let from = 0; from < bytes.length;) {
       const part = bytes.subarray(from, from + this.#chunk.length - this.#used);
       this.#chunk.set(part, this.#used);
       this.#used += part.length;

@@ -34,7 +34,7 @@ export class MemberNotices {
 
   readonly #sendSome = (): void => {
     this.#pause = null;
-    for (let count = 0; count < LIMITS.perTurnMax; ) {
+    for (let count = 0; count < LIMITS.perTurnMax;) {
       const next = this.#waiting.shift();
       if (next === null) return;
       const [peer, groups] = next;

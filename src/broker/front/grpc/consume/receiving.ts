@@ -45,8 +45,7 @@ import { readableMessages } from './unreadable.ts';
 
 /** The elements of the stream before and after its messages. */
 export type ReceiveMessageResponse =
-  | { readonly status: Status }
-  | { readonly deliveryTimestamp: WireTime };
+  { readonly status: Status } | { readonly deliveryTimestamp: WireTime };
 
 export type ReceiveCall = StreamCall<ReceiveMessageRequest, ReceiveMessageResponse>;
 

@@ -200,7 +200,7 @@ async function letters(
     const to = from;
     from = await offsetBefore(to, count, (at, backCount) => ask(at, 0, backCount));
     // An answer ends early when its letters are large.
-    for (let at: number = from; at < to; ) {
+    for (let at: number = from; at < to;) {
       const page = await ask(at, Math.min(lettersMax, to - at));
       for (const letter of page.letters.filter(({ letterOffset }) => letterOffset < to))
         found.push({ brokerGroup, ...(await letterView(sources, letter)) });

@@ -140,7 +140,7 @@ async function scan(
   const beganAtMs = clock.monotonicMs();
   let sliceAtMs = beganAtMs;
   let scannedBytes = 0;
-  for (let index = LogIndex(Math.max(from, state.logStart.index)); index <= last; ) {
+  for (let index = LogIndex(Math.max(from, state.logStart.index)); index <= last;) {
     const isFull =
       scannedBytes >= LIMITS.scannedBytesMax || commands.events.length >= LIMITS.eventsMax;
     if (isFull || sliceAtMs - beganAtMs >= LIMITS.pageMsMax) return { scannedBytes, index };
@@ -161,7 +161,7 @@ function readEntry({ desc, bytes }: StoredEntry, commands: CommandEvents): void 
   const entry = Buffer.from(bytes.buffer, bytes.byteOffset, end);
   const view = viewOf(entry);
   let hasTime = false;
-  for (let at: number = ENTRY_HEADER_SIZE_BYTES; at < end; ) {
+  for (let at: number = ENTRY_HEADER_SIZE_BYTES; at < end;) {
     const { kind, sizeBytes } = recordPlaceAt(view, at);
     if (kind === 'command')
       commands.add(COMMANDS.decode(entry, at, view), advance(desc.physicalOffset, at));

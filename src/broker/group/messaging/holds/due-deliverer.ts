@@ -52,7 +52,7 @@ export class DueDeliverer {
     const nowMs = time.nowMs();
     const topics = replica.state.holds.topicsDue(HOLD_KIND.delivery, nowMs);
     let outcome: 'done' | 'failed' = 'failed';
-    for (let at = 0; at < topics.length; ) {
+    for (let at = 0; at < topics.length;) {
       // Deliver topics with few due messages together. Otherwise each would wait for a commit of its own.
       const deliveries: Promise<boolean>[] = [];
       let [count, sizeBytes] = [0, 0];

@@ -41,7 +41,7 @@ function tailOf(state: DerivedState, home: string, liteTopic: string, count: num
     const end = from;
     from = QueueOffset(Math.max(min, next - length));
     const found: QueueOffset[] = [];
-    for (let at: QueueOffset | null = from; at !== null && at < end; ) {
+    for (let at: QueueOffset | null = from; at !== null && at < end;) {
       at = state.nextInOrder(home, LITE_QUEUE_ID, orderKey, at);
       if (at === null || at >= end) break;
       found.push(at);

@@ -47,7 +47,7 @@ export class PlaceIndex {
   find(print: number, countMax: number): readonly PhysicalOffset[] {
     const found: PhysicalOffset[] = [];
     const oldest = this.#last - this.#mask;
-    for (let number = this.#newest[print & this.#mask]!; number > 0 && number >= oldest; ) {
+    for (let number = this.#newest[print & this.#mask]!; number > 0 && number >= oldest;) {
       const at = number & this.#mask;
       if (this.#prints[at] === print) found.push(PhysicalOffset(this.#offsets[at]!));
       if (found.length === countMax) break;

@@ -30,7 +30,7 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
   const counts = countsOf(request, draftCountOf(view));
   const topics = new Set(request.topics);
   const pending: PendingSend[] = [];
-  for (let run = -1, end = 0; end < drafts.length; ) {
+  for (let run = -1, end = 0; end < drafts.length;) {
     const number = pending.length;
     const drafted = sends[number];
     const count = counts?.[number] ?? 1;

@@ -211,7 +211,7 @@ export class PullMessages {
   ): Promise<void> {
     const { clock, state } = this.#context;
     const untilMs = clock.monotonicMs() + Math.min(leftMs, STOPPED.waitMsMax);
-    for (let from = request.queueOffset; clock.monotonicMs() < untilMs && !signal.aborted; ) {
+    for (let from = request.queueOffset; clock.monotonicMs() < untilMs && !signal.aborted;) {
       const { nextOffset, records } = await this.#reader.read(request, matcher, from, Infinity);
       const { next } = state.queueRange(request.topic, request.queueId);
       if (records.length > 0 || nextOffset !== next) return;

@@ -87,7 +87,7 @@ function* pendingCopies(state: DerivedState, group: string): Generator<PhysicalO
   });
   const held = { topicNumber: state.topicNumber(topic), holdKind: HOLD_KIND.delivery };
   let from = { ...held, dueMs: 0, holdId: PhysicalOffset(0) };
-  for (let isMore = true; isMore; ) {
+  for (let isMore = true; isMore;) {
     const places: (PhysicalOffset | null)[] = [];
     for (const { dueMs, holdId } of state.rows(holdsByTime).rows(held, from)) {
       from = { ...held, dueMs, holdId: PhysicalOffset(holdId + 1) };

@@ -76,7 +76,7 @@ async function* indexedPlaces(
   if (start === null) return;
   let before = await readOffsetAfter(state, toMs);
   if (end !== null && (before === null || end < before)) before = end;
-  for (let left = topics; left.length > 0; ) {
+  for (let left = topics; left.length > 0;) {
     const places: PhysicalOffset[] = [];
     const having: string[] = [];
     if (before !== null) await warmOffset(state, before);

@@ -80,7 +80,7 @@ async function* walkQueues({ clock, replica, state }: GroupContext, walk: Walk) 
   }
   while (heads.length > 0) {
     const units: QueueUnit[] = [];
-    for (let bytes = 0; bytes < LIMITS.batchBytesMax && units.length < LIMITS.batchCountMax; ) {
+    for (let bytes = 0; bytes < LIMITS.batchBytesMax && units.length < LIMITS.batchCountMax;) {
       const head = heads.shift();
       if (head === undefined) break;
       units.push(head.unit);

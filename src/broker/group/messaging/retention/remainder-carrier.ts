@@ -36,7 +36,7 @@ async function copy(
   { topic, queueId, messages: all }: OwingQueue,
 ): Promise<boolean> {
   const due = all.filter(({ placedAt }) => placedAt < decision.start.physicalOffset);
-  for (let at = 0; at < due.length; ) {
+  for (let at = 0; at < due.length;) {
     const messages = firstEntryOf(due.slice(at, at + HOLDS.batchCountMax));
     at += messages.length;
     gate.requireRoomForCopy(sizeBytesOf(messages));
@@ -58,7 +58,7 @@ async function thin(
 ): Promise<boolean> {
   const { counters, proposer, time } = context;
   const place = { topic: queue.topic.config.topic, queueId: queue.queueId };
-  for (let beforeOffset = PhysicalOffset(0); beforeOffset < start.physicalOffset; ) {
+  for (let beforeOffset = PhysicalOffset(0); beforeOffset < start.physicalOffset;) {
     if (!(await isAllowed())) return false;
     beforeOffset = nextCutOf(context, queue, start.physicalOffset);
     const why = { cause, atMs: time.nowMs(), sifted: queue.sieve.sifted };

@@ -85,7 +85,7 @@ export class TransactionChecker implements LeaderTask {
   async #checkSome(rest: string[]): Promise<void> {
     const { clock, time } = this.#context;
     const batches: { readonly topic: string; readonly holds: readonly Hold[] }[] = [];
-    for (let count = 0; rest.length > 0 && count < TRANSACTIONS.readPerStepMax; ) {
+    for (let count = 0; rest.length > 0 && count < TRANSACTIONS.readPerStepMax;) {
       const topic = rest.pop()!; // not empty
       const again = this.#order.takeAgain(topic);
       const holds = [...this.#order.takeNew(topic, time.nowMs()), ...again];
@@ -108,7 +108,7 @@ export class TransactionChecker implements LeaderTask {
   /** Continues past transactions without a producer until it has enough checks for one scan. */
   async #checkTopic(topic: string, first: readonly Hold[], found: FoundProducers): Promise<void> {
     let [askedCount, passedCount] = [0, 0];
-    for (let holds = first; holds.length > 0; ) {
+    for (let holds = first; holds.length > 0;) {
       const count = await this.#checkAll(
         holds.map((hold) => ({ topic, ...hold })),
         found,

@@ -115,7 +115,7 @@ async function walk(
   for (let sizeBytesMax = 1; at < end; sizeBytesMax = WALK.stepSizeBytes) {
     if (budget.sizeBytes <= 0 && at > from + 1) return { at, source: null, isCutShort: true };
     const units = [];
-    for (let sizeBytes = 0; sizeBytes < sizeBytesMax && at + units.length < end; ) {
+    for (let sizeBytes = 0; sizeBytes < sizeBytesMax && at + units.length < end;) {
       const unit = state.queueUnit(topic, queueId, QueueOffset(at + units.length));
       if (unit === null) break;
       units.push(unit);

@@ -71,7 +71,7 @@ async function laterRuns(
   const runs: TermRun[] = [];
   const lowest = Math.max(1, log.base.desc?.last.index ?? 0);
   try {
-    for (let index = state.appliedIndex; index >= lowest; ) {
+    for (let index = state.appliedIndex; index >= lowest;) {
       const last = await markAt(log, index);
       const { term, committedIndex } = last;
       const end = { term, committedIndex, lastIndex: index, lastCrc: last.headerCrc };
@@ -97,7 +97,7 @@ interface Mark {
 
 async function firstOfTerm(log: CommitLog, lowest: number, last: Mark): Promise<Mark> {
   let first = last;
-  for (let low = lowest; low < first.index; ) {
+  for (let low = lowest; low < first.index;) {
     const middle = await markAt(log, LogIndex(Math.floor((low + first.index) / 2)));
     if (middle.term === last.term) first = middle;
     else low = middle.index + 1;

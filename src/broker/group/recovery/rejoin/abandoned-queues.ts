@@ -80,7 +80,7 @@ async function passUnfinished(
   const firsts = groups.map((group) => state.consumerOffset(group, topic, queueId));
   const progress = groups.map((group) => state.inFlightOf(group, topic, queueId));
   let count = 0;
-  for (let at = Math.max(min, Math.min(next, ...firsts)); at < next; ) {
+  for (let at = Math.max(min, Math.min(next, ...firsts)); at < next;) {
     const units = [];
     for (
       let sizeBytes = 0;

@@ -21,12 +21,7 @@ type GroupKind =
   | 'groupUsages'
   | 'groupPrune';
 type TopicKind =
-  | 'topicChange'
-  | 'topicPut'
-  | 'topicSet'
-  | 'topicDelete'
-  | 'topicDescribe'
-  | 'topicList';
+  'topicChange' | 'topicPut' | 'topicSet' | 'topicDelete' | 'topicDescribe' | 'topicList';
 
 export function metadataHandlers(
   context: GroupContext,

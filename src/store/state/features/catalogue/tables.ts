@@ -104,13 +104,7 @@ export function awaitsCatalogue(tables: Tables): boolean {
 }
 
 export type ItemKind =
-  | 'topic'
-  | 'group'
-  | 'user'
-  | 'quota'
-  | 'setting'
-  | 'broker-group'
-  | 'requirement';
+  'topic' | 'group' | 'user' | 'quota' | 'setting' | 'broker-group' | 'requirement';
 
 /** The name of a quota is its scope, name and measure. The one requirement is named `cluster`. */
 export function itemKey(kind: ItemKind, ...name: readonly string[]): string {

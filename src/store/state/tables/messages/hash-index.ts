@@ -102,7 +102,7 @@ export class HashIndex {
     const warmed = new Set<KvKey>();
     const numbers: number[] = [];
     // Rows change during a wait, so the walk starts again after each.
-    for (let walk = this.#numbersNear(hash, before); numbers.length < countMax; ) {
+    for (let walk = this.#numbersNear(hash, before); numbers.length < countMax;) {
       const { done, value } = walk.next();
       if (done) break;
       const end = numbers.at(-1) ?? before;

@@ -94,7 +94,7 @@ export class MessageIndexer {
     if (type !== 'data') return;
     const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.byteLength);
     const view = viewOf(payload);
-    for (let at = 0; at < payload.length; ) {
+    for (let at = 0; at < payload.length;) {
       const place = recordPlaceAt(view, at);
       if (place.kind === 'newer') throw newerRecordAt(view, at);
       if (place.kind === 'message') this.#addMessage(bytes, view, at, advance(payloadOffset, at));

@@ -75,7 +75,7 @@ export class RecentIds {
     const { head } = this.#window;
     let found: MessageListHead[] | null = null;
     let number = next;
-    for (let back = this.#distanceTo(hash, next); back > 0 && number - back >= head; ) {
+    for (let back = this.#distanceTo(hash, next); back > 0 && number - back >= head;) {
       number -= back;
       // Indices in this file are masked. Bit operators keep the low bits of numbers above 2^32.
       back = this.#ring[hashAt(number, this.#mask) + 1]!;
@@ -109,7 +109,7 @@ export class RecentIds {
         walks.seen[walk] = NO_ID;
         walks.step[walk] = this.#distanceTo(hash, this.#next);
       }
-      for (let openCount = count; openCount > 0; ) openCount = this.#step(openCount, found);
+      for (let openCount = count; openCount > 0;) openCount = this.#step(openCount, found);
     }
     return found;
   }
