@@ -176,7 +176,7 @@ for (const durableCommits of [false, true]) {
   });
 }
 
-// A fault of the package (3.5.6 to 3.5.9): with this seed, it fails to allocate a page in round 74.
+// A fault of the package (3.5.6 to 3.5.12): with this seed, it fails to allocate a page in round 74.
 test('a commit that fails on the list of free pages counts as damage', async (t) => {
   await rejects(async () => {
     for await (const { round } of churn(t, 1, true)) if (round === 100) break;
