@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { MIB } from '../../../base/sizes.ts';
-import { getProxyForUrl, HttpsProxyAgent } from './oidc-libraries.ts';
+import { getProxyForUrl, ProxyTunnel } from './oidc-libraries.ts';
 
 const PROVIDER_ANSWER_SIZE_BYTES_MAX = MIB;
 /** The message of the TypeError with which `fetch` reports a request without an answer. */
@@ -42,7 +42,7 @@ async function answerTo(url: string, { body, method, signal, ...asked }: Asked) 
   if (proxy !== '' && !(/^https?:/.test(proxy) && URL.canParse(proxy)))
     throw new Error('HTTPS_PROXY must be like http://proxy.example.com:3128');
   // Until the proxy answers, only the agent's own signal can end the request.
-  const agent = proxy !== '' && new HttpsProxyAgent(proxy, { signal });
+  const agent = proxy !== '' && new ProxyTunnel(proxy, { signal });
   const headers = Object.fromEntries(new Headers(asked.headers));
   const request = (isSecure ? httpsRequest : httpRequest)(url, { agent, headers, method, signal });
   // A later error also fails the reading of the answer. Without a listener, it would end the process.

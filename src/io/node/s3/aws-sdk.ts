@@ -12,8 +12,8 @@ export {
 export { defaultProvider } from '@aws-sdk/credential-provider-node';
 export { parseKnownFiles } from '@smithy/core/config';
 export { NodeHttpHandler } from '@smithy/node-http-handler';
-export { HttpsProxyAgent } from 'https-proxy-agent';
 export { getProxyForUrl } from 'proxy-from-env';
+export { ProxyTunnel } from '../tls/proxy-tunnel.ts';
 
 // The warning asks to update the SDK, which users cannot do. The bundled version runs on Node.js 20.
 process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] ??= 'true';

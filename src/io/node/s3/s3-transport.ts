@@ -6,7 +6,7 @@ import { TEXT_FILE_SIZE_BYTES_MAX, TextFileError } from '../../../base/text-file
 import { OBJECT_SIZE_BYTES_MAX, StoreError } from '../../object-store.ts';
 import { codeOf } from '../disk-errors.ts';
 import { readText } from '../read-text.ts';
-import { getProxyForUrl, HttpsProxyAgent, NodeHttpHandler } from './aws-sdk.ts';
+import { getProxyForUrl, NodeHttpHandler, ProxyTunnel } from './aws-sdk.ts';
 
 const SILENCE_MS_MAX = 20_000;
 
@@ -48,18 +48,10 @@ export class S3Transport {
     const handler = new NodeHttpHandler({
       connectionTimeout: SILENCE_MS_MAX,
       socketTimeout: SILENCE_MS_MAX,
-      httpsAgent: proxy === '' ? new Agent(options) : new Tunnel(proxy, options),
+      httpsAgent: proxy === '' ? new Agent(options) : new ProxyTunnel(proxy, options),
     });
     this.#handlers.set(proxy, handler);
     return handler;
-  }
-}
-
-/** The agent trusts `ca` only for the proxy. The store behind it needs the same. */
-class Tunnel extends HttpsProxyAgent<string> {
-  override connect(...[request, target]: Parameters<HttpsProxyAgent<string>['connect']>) {
-    const { ca } = this.connectOpts;
-    return super.connect(request, target.secureEndpoint && ca ? { ...target, ca } : target);
   }
 }
 
