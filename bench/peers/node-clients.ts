@@ -140,13 +140,16 @@ async function startKafkaJs(owner: Owner): Promise<NodeClient> {
   await admin.close();
   const producer = new Producer({ ...common, acks: -1, idempotent: true });
   owner.after(() => producer.close());
-  // This client makes a request for each call. The sends of a turn share one, as they do in ours.
+  // This client makes a request for each call, one at a time. The sends that wait share the next, as they do in ours.
+  let previous: Promise<unknown> = Promise.resolve();
   let turn: { readonly messages: object[]; readonly sent: Promise<unknown> } | null = null;
   const nextTurn = (messages: object[] = []) => {
-    const sent = new Promise(setImmediate).then(() => {
+    const sent = previous.then(async () => {
+      await new Promise(setImmediate);
       turn = null;
       return producer.send({ messages });
     });
+    previous = sent;
     return { messages, sent };
   };
   return {

@@ -31,6 +31,8 @@ export const SENDS = {
   /** One request. With several on their way, client, broker and disk work at the same time. */
   requestCountMax: 128,
   requestBytesMax: 256 * KIB,
+  /** How long after a request further sends wait for its answer. A slow or distant node delays them no more. */
+  gatherMsMax: 5,
   /** What a topic has on its way. Further sends wait in the client. */
   openCountMax: 2_048,
   openBytesMax: 4 * MIB,

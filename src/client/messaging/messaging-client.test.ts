@@ -119,6 +119,30 @@ test('a message group has one part on its way, and the next carries all that has
   );
 });
 
+test('sends behind a request share the next, which a silent node delays only briefly', async () => {
+  const { clock, ends, script, send, sent } = scene();
+  const bodiesSent = () => sent.map(({ bodies }) => bodies.join(''));
+  const answers: (() => void)[] = [];
+  script.answer = () => new Promise((resolve) => answers.push(() => resolve(OK)));
+  const sends: Promise<unknown>[] = [];
+  const sendEachMs = async (bodies: string) => {
+    for (const body of bodies) {
+      sends.push(send(body));
+      await clock.advanceSettling(1);
+    }
+  };
+  await sendEachMs('123');
+  deepEqual(bodiesSent(), ['1']);
+  answers[0]!();
+  await clock.advanceSettling(0);
+  deepEqual(bodiesSent(), ['1', '23']);
+  await sendEachMs('45');
+  await clock.advanceSettling(SENDS.gatherMsMax - 2);
+  deepEqual(bodiesSent(), ['1', '23', '45']);
+  for (const answer of answers) answer();
+  deepEqual(new Set(await ends(sends)), new Set(['ok']));
+});
+
 test('after a refusal as busy it waits, ever longer, and asks the leader again until its deadline', async () => {
   const { clock, ends, script, send, sent } = scene();
   script.answer = () => (clock.monotonicMs() < 2_000 ? BUSY : OK);

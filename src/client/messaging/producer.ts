@@ -1,11 +1,12 @@
 /**
- * Gathers the sends of one turn of the event loop into a request for each topic and broker group.
+ * Gathers the sends of one turn of the event loop into a request for each topic and broker group. Those that come just after
+ * a request wait for its answer, because a request for each send would cost both sides more time than that wait.
  *
  * Invariant: an ordered line has one part on its way, and what is called meanwhile forms the next. So nothing overtakes, and
  * a round trip carries all that has waited. When a send of such a line fails, so do those behind it.
  */
 import { offAbort, onAbort } from '../../base/abort-listeners.ts';
-import type { Clock } from '../../io/clock.ts';
+import type { Clock, Timer } from '../../io/clock.ts';
 import type { SendResultEntry } from '../../protocol/grpc-v2/types.ts';
 import { SENDS } from './limits.ts';
 import type { Receipt } from './messages.ts';
@@ -61,6 +62,8 @@ interface Outbox {
   openBytes: number;
   /** A flush is due, or waits for the route. */
   isFlushing: boolean;
+  /** Runs from the last request until any answer. Meanwhile nothing leaves. */
+  gathering: Timer | null;
   storedAtMs: number;
 }
 
@@ -164,6 +167,7 @@ export class Producer {
       openCount: 0,
       openBytes: 0,
       isFlushing: false,
+      gathering: null,
       storedAtMs: 0,
     };
     this.#outboxes.set(topic, outbox);
@@ -180,13 +184,19 @@ export class Producer {
   }
 
   #flushSoon(outbox: Outbox): void {
-    if (outbox.isFlushing) return;
+    if (outbox.isFlushing || outbox.gathering !== null) return;
     outbox.isFlushing = true;
     this.#options.clock.setTimer(0, () => void this.#flush(outbox));
   }
 
+  #endGathering(outbox: Outbox): void {
+    outbox.gathering?.cancel();
+    outbox.gathering = null;
+    this.#flushSoon(outbox);
+  }
+
   async #flush(outbox: Outbox): Promise<void> {
-    const { routes } = this.#options;
+    const { clock, routes } = this.#options;
     const { lines, topic } = outbox;
     const route = routes.known(topic) ?? (await this.#firstRoute(outbox));
     outbox.isFlushing = false;
@@ -200,6 +210,8 @@ export class Producer {
       if (hasLeft) lines.set(line.key, line);
     }
     if (lines.size === 0 && this.#outboxes.get(topic) === outbox) this.#outboxes.delete(topic);
+    if (requests.length > 0)
+      outbox.gathering ??= clock.setTimer(SENDS.gatherMsMax, () => this.#endGathering(outbox));
     for (const { course, parts } of requests)
       void new SendRequest(this.#options, course, parts).run();
   }
@@ -301,7 +313,7 @@ export class Producer {
       line.openPartCount += sign;
       outbox.openCount += sign * sends.length;
       outbox.openBytes += sign * sizeBytes;
-      if (sign < 0) this.#flushSoon(outbox);
+      if (sign < 0) this.#endGathering(outbox);
     };
     count(1);
     return {
