@@ -58,7 +58,12 @@ async function openPorts(t: TestContext) {
     await clock.advanceSettling(60_000);
     await closing;
   });
-  const fill = () => admission.begin(SEND_WINDOW.sizeBytesMax, clock.monotonicMs());
+  // The end of the large send also frees the room of the small ones before it.
+  const fill = () => {
+    for (let bytes = 0; bytes < SEND_WINDOW.sizeBytesMin; bytes += SEND_WINDOW.sendBytes)
+      admission.begin(0, clock.monotonicMs());
+    return admission.begin(SEND_WINDOW.sizeBytesMax, clock.monotonicMs());
+  };
   let other = fill();
   return {
     admission,

@@ -8,6 +8,8 @@ export const SEND_WINDOW = {
   firstBytes: 512 * KIB,
   sizeBytesMin: 128 * KIB,
   sizeBytesMax: 16 * MIB,
+  /** Sends up to this size are small. Together they always have `sizeBytesMin`, also while large ones fill the window. */
+  smallBytesMax: 16 * KIB,
   /** The window is sized so that a send takes this long. Acknowledgements and administration share the log with them. */
   targetMs: 250,
   /**

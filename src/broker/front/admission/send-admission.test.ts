@@ -73,7 +73,7 @@ class Node {
           this.openCount--;
         },
       };
-      if (this.admission.isOpen(line)) offered.start();
+      if (this.admission.isOpen(line, sizeBytes)) offered.start();
       else this.admission.offer(line, offered, this.nowMs);
     }
   }
@@ -179,6 +179,19 @@ test('small sends keep working beside an overload of large ones', () => {
   ok(node.all.every(({ line, refusedAtMs }) => line !== light || refusedAtMs === undefined));
 });
 
+test('a small send does not wait for large ones that each fill the window for a second', () => {
+  const node = new Node();
+  const [light, heavy] = [lineOf(), linesOf(6)];
+  [node.perMs, node.distanceMs] = [1, 900];
+  node.run(8_000, () => {
+    if (node.nowMs % 20 === 1) node.send(heavy[node.all.length % 6]!, 1, { sizeBytes: MIB });
+    if (node.nowMs % 50 === 2) node.send(light);
+  });
+  ok(node.refusedCount > 0);
+  const small = node.all.filter(({ line }) => line === light);
+  ok(small.every(({ atMs, startedAtMs }) => startedAtMs === atMs));
+});
+
 test('sends begin in their order, and none that was on its way overtakes a refused one', () => {
   const node = new Node();
   node.run(6_000, flood(node, linesOf(1), 4 * CAPACITY));
@@ -200,9 +213,8 @@ test('a send whose caller has gone, or whose deadline has passed, does not begin
   const line = lineOf();
   node.perMs = 0;
   node.send(line, 1, { sizeBytes: MIB });
-  node.send(line);
-  node.send(line, 1, { budgetMs: 300 });
-  node.send(line);
+  for (const budgetMs of [BUDGET_MS, 300, BUDGET_MS])
+    node.send(line, 1, { budgetMs, sizeBytes: 2 * SEND_WINDOW.smallBytesMax });
   node.all[1]!.isGone = true;
   node.run(400);
   node.perMs = CAPACITY;

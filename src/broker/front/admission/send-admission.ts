@@ -90,9 +90,10 @@ export class SendAdmission {
   }
 
   /** Whether a send of the line may begin at once. If not, offer it. */
-  isOpen(line: SendLine): boolean {
-    const hasRoom = this.#window.hasRoom && this.#stepBytes < LIMITS.stepBytes;
-    return hasRoom && this.#waiting.size === 0 && line.refusesUntilMs === null;
+  isOpen(line: SendLine, sizeBytes: number): boolean {
+    if (line.first !== null || line.refusesUntilMs !== null) return false;
+    if (this.#window.hasRoomForSmall(sizeBytes + SEND_WINDOW.sendBytes)) return true;
+    return this.#window.hasRoom && this.#stepBytes < LIMITS.stepBytes && this.#waiting.size === 0;
   }
 
   /** Counts a send until `end`. */

@@ -24,15 +24,16 @@ export interface Begun {
 
 /**
  * Invariant: `#usedBytes` is the sum of `sizeBytes` over the list from `#oldest` to `#newest`, which is in starting
- * order.
+ * order. `#smallBytes` is that of its small sends.
  */
 export class SendWindow {
   readonly #clock: Clock;
   #sizeBytes: number = LIMITS.firstBytes;
   #usedBytes = 0;
+  #smallBytes = 0;
   #oldest: Begun | null = null;
   #newest: Begun | null = null;
-  #count = 0;
+  #begunCount = 0;
   /** The first send that began since the last change of the size, and so can decide the next one. */
   #probeNumber = 0;
   #storedAtMs = Number.NEGATIVE_INFINITY;
@@ -47,16 +48,21 @@ export class SendWindow {
     return this.#usedBytes < this.#sizeBytes;
   }
 
+  /** One large send can fill the window for longer than a small one may wait. */
+  hasRoomForSmall(sizeBytes: number): boolean {
+    return sizeBytes <= LIMITS.smallBytesMax && this.#smallBytes < LIMITS.sizeBytesMin;
+  }
+
   /** A clock that stops while no send ends, as during an election or a disk stall. */
   workedMs(nowMs: number): number {
     return this.#workedMs + Math.min(nowMs - this.#endedAtMs, LIMITS.gapMsMax);
   }
 
   begin(sizeBytes: number, atMs: number): Begun {
-    this.#usedBytes += sizeBytes;
+    this.#count(sizeBytes, 1);
     const begun = {
       atMs,
-      number: this.#count++,
+      number: this.#begunCount++,
       usedBytes: this.#usedBytes,
       sizeBytes,
       next: null,
@@ -77,7 +83,7 @@ export class SendWindow {
     }
     if (isStored) this.#storedAtMs = nowMs;
     if (isStored && begun.number >= this.#probeNumber) this.#resize(begun.usedBytes, tookMs);
-    this.#usedBytes -= begun.sizeBytes;
+    this.#count(begun.sizeBytes, -1);
     begun.sizeBytes = 0;
     this.#release(isStored ? begun.number : -1, nowMs);
   }
@@ -86,20 +92,25 @@ export class SendWindow {
     this.#release(-1, nowMs);
   }
 
+  #count(sizeBytes: number, sign: 1 | -1): void {
+    this.#usedBytes += sign * sizeBytes;
+    if (sizeBytes <= LIMITS.smallBytesMax) this.#smallBytes += sign * sizeBytes;
+  }
+
   /** Scales the window so that a send takes the target time. It grows only if it was full: a light load shows no capacity. */
   #resize(usedBytes: number, tookMs: number): void {
     if (tookMs <= LIMITS.targetMs && usedBytes < this.#sizeBytes) return;
     const sizeBytes =
       Math.min(usedBytes, this.#sizeBytes) * Math.min(GROWTH_MAX, LIMITS.targetMs / tookMs);
     this.#sizeBytes = Math.min(LIMITS.sizeBytesMax, Math.max(LIMITS.sizeBytesMin, sizeBytes));
-    this.#probeNumber = this.#count;
+    this.#probeNumber = this.#begunCount;
   }
 
   #release(lastNumber: number, nowMs: number): void {
     for (let each = this.#oldest; each !== null; each = this.#oldest) {
       const isStuck = nowMs - Math.max(each.atMs, this.#storedAtMs) >= LIMITS.stuckMs;
       if (each.sizeBytes > 0 && !isStuck && each.number > lastNumber) return;
-      this.#usedBytes -= each.sizeBytes;
+      this.#count(each.sizeBytes, -1);
       this.#oldest = each.next;
       each.sizeBytes = 0;
       each.next = null;

@@ -48,7 +48,7 @@ export class WaitingSends {
   /** @returns whether the frame is a send that waits or is refused */
   defers(frame: FrameRange, view: DataView, nowMs: number): boolean {
     const { admission } = this.#environment;
-    if (admission.isOpen(this.#line)) return false;
+    if (admission.isOpen(this.#line, frame.to - frame.from)) return false;
     const head = reader.read(frame, view) ? reader : headOfSend(frame);
     if (head === null) return false;
     admission.offer(this.#line, new WaitingFrame(this, frame, view, head), nowMs);

@@ -32,7 +32,7 @@ export function sendIntake(environment: Surroundings): Intake {
     },
     take: (call, request, nowMs) => {
       const line = lineOf(call);
-      if (admission.isOpen(line)) call.deliver(request);
+      if (admission.isOpen(line, request.length)) call.deliver(request);
       else
         admission.offer(
           line,
