@@ -30,7 +30,7 @@ test(
         unshare --net sh -ec "ip link set lo up; $buildah run $container -- sh -c \\"\\$INSIDE\\""`,
         { INSIDE },
       );
-      match(output, /^1000\nv24\./);
+      match(output, /^1000\nv26\./);
       equal(output.match(/from-the-image/g)?.length, 1, output);
       match(output, /page\.js[\s\S]*stopped with 0\n$/);
     }, IMAGE_TIMEOUT_MS),

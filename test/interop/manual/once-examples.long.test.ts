@@ -59,7 +59,9 @@ test("the package's client takes the key, and the metrics count its repeats and 
     const client = connect(cluster.nodes[0]!.grpc);
     owner.after(async () => client.close());
     const payment = { topic: 'payments', body: '10 EUR', onceKey: 'p-1' };
-    deepEqual(await client.send(payment), await client.send(payment));
+    const first = await client.send(payment);
+    equal(first.isDuplicate, false);
+    deepEqual(await client.send(payment), { ...first, isDuplicate: true });
     await rejects(client.send({ ...payment, body: '11 EUR' }), /ONCE_CONFLICT/);
     await rejects(
       client.send({ ...payment, onceKey: 'p-2', onceSince: new Date('2020-01-01') }),
