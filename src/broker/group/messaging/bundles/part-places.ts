@@ -67,7 +67,7 @@ export class PartPlaces {
     if (this.#addresseeOf(message) !== null) return null;
     return metadata.beginOrder(topic).catch((error: unknown) => {
       const home = error instanceof BrokerError && error.elsewhere?.brokerGroup;
-      if (!home) throw error;
+      if (!home || this.#isInherited(home)) throw error;
       this.#homes.set(config, home);
     });
   }
@@ -130,12 +130,18 @@ export class PartPlaces {
     if (isFixed(layout) || config === null) return null;
     const isHomeless = messageGroup !== undefined && state.orderedQueueCount(topic) === null;
     const home = isHomeless ? this.#homes.get(config) : undefined;
-    if (home !== undefined) return home;
+    if (home !== undefined && !this.#isInherited(home)) return home;
     const send = pendingSendOf({ messages: [message] });
     const refusal = new SendRights(this.#context).refusalOf(send, layout);
     if (refusal === null) return null;
     if (refusal.elsewhere?.brokerGroup) return refusal.elsewhere.brokerGroup;
     throw refusal;
+  }
+
+  /** A part for a broker group whose heir is this one would come back here, again and again. */
+  #isInherited(brokerGroup: string): boolean {
+    const { groupId, state } = this.#context;
+    return state.successorsOf(brokerGroup).at(-1) === groupId;
   }
 
   #queueOf({ messageGroup, messageId, topic }: OutgoingMessage, rotation: number): number {
