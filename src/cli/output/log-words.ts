@@ -31,7 +31,7 @@ export function continued(
 ): string[] {
   // Treat the overhang of the head as a first word. Two spaces follow it, and wrapping counts one.
   const room = Math.max(columns - at, 20);
-  const stand = '\u0000'.repeat(Math.max(0, head.width - at) + 1);
+  const stand = '-'.repeat(Math.max(0, head.width - at) + 1);
   const [first = '', ...rest] = wrap(`${stand} ${text}`.trim(), room);
   const behind = first.slice(stand.length).trimStart();
   const lines = [`${head.text}${behind === '' ? '' : `  ${behind}`}`];
