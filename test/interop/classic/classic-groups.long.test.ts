@@ -3,6 +3,8 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { suite } from 'node:test';
 import { ConsumeResult } from 'rocketmq-client-nodejs';
 import { QueueOffset } from '../../../src/base/units.ts';
+import { expandedBody } from '../../../src/cli/message/body.ts';
+import type { DeadLetter } from '../../../src/protocol/requests/dead-letters.ts';
 import { clientOf } from '../helpers/audit.ts';
 import { type ForeignArguments, ForeignClient } from '../helpers/foreign-client.ts';
 import {
@@ -64,8 +66,9 @@ function countsTogether(program: ForeignProgram): Promise<void> {
       const page = await broker.deadLetters({ group, from: QueueOffset(0), countMax: 10 });
       return page.letters.length > 0 ? page.letters : null;
     });
+    const textOf = (letter: DeadLetter) => Buffer.from(expandedBody(letter)).toString().trim();
     deepEqual(
-      letters.map(({ body, death }) => [Buffer.from(body).toString().trim(), death?.attempts]),
+      letters.map((letter) => [textOf(letter), letter.death?.attempts]),
       [['bad', ATTEMPTS_MAX]],
     );
   });
