@@ -1,7 +1,13 @@
 /** Processes are killed with SIGKILL under load; nothing acknowledged may be missing or doubled. */
 import { deepEqual } from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { allReceived, LoadProducer, sentMore, startProducer } from '../helpers/official-client.ts';
+import {
+  allReceived,
+  LoadProducer,
+  sentMore,
+  startProducer,
+  startProducerWithUuid,
+} from '../helpers/official-client.ts';
 import { owning } from '../helpers/owner.ts';
 import { everyReplicaHolds } from '../helpers/replica-audit.ts';
 import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
@@ -14,7 +20,7 @@ suite('fail-over of more than one under load', { timeout: 300_000 }, () => {
       owner.after(() => cluster.close());
       const leader = await cluster.leader();
       const [first, last] = cluster.nodes.map(({ nodeId }) => nodeId).filter((id) => id !== leader);
-      const producer = await startProducer(owner, cluster.node(last!).grpc, 'each');
+      const producer = await startProducerWithUuid(owner, cluster.node(last!).grpc, 'each');
       const load = new LoadProducer(owner, producer, 'each', LANES);
       for (const victim of [first!, leader, last!]) {
         await sentMore(load, 200);

@@ -89,8 +89,8 @@ export function startProducer(
 }
 
 /**
- * With the id that docs/messages.md#repeated-sends advises. Without it, a retry is recognised only until the route has
- * changed, so a test that changes members and then kills one would find duplicates now and then.
+ * With the id that docs/messages.md#repeated-sends advises. Without it, a retry may not be recognised once the route has
+ * changed, or at a node that has restarted. A test that then kills a node would find duplicates now and then.
  */
 export function startProducerWithUuid(owner: Owner, endpoints: string, topic: string) {
   const producer = aProducer(endpoints, topic);

@@ -6,7 +6,12 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
-import { allReceived, LoadProducer, sentMore, startProducer } from '../helpers/official-client.ts';
+import {
+  allReceived,
+  LoadProducer,
+  sentMore,
+  startProducerWithUuid,
+} from '../helpers/official-client.ts';
 import { LONG_BODY_TIMEOUT_MS, owning } from '../helpers/owner.ts';
 import { everyReplicaHolds } from '../helpers/replica-audit.ts';
 import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
@@ -26,7 +31,7 @@ suite('directories that are there twice', { timeout: 290_000 }, () => {
       const others = cluster.nodes.filter(({ nodeId }) => nodeId !== first);
       const [cloned, restored, ...healthy] = others;
       const whole = [first, ...healthy.map(({ nodeId }) => nodeId)];
-      const producer = await startProducer(owner, healthy[0]!.grpc, 'doubled');
+      const producer = await startProducerWithUuid(owner, healthy[0]!.grpc, 'doubled');
       const load = new LoadProducer(owner, producer, 'doubled', LANES);
       await sentMore(load, 200);
       await cluster.kill(restored!.nodeId, 'SIGTERM');

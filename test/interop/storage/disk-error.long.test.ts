@@ -7,7 +7,12 @@ import {
   readDiskFailures,
 } from '../../../src/node/broker/storage/disk-failures.ts';
 import { failNextSync } from '../helpers/failing-sync.ts';
-import { allReceived, LoadProducer, sentMore, startProducer } from '../helpers/official-client.ts';
+import {
+  allReceived,
+  LoadProducer,
+  sentMore,
+  startProducerWithUuid,
+} from '../helpers/official-client.ts';
 import { owning } from '../helpers/owner.ts';
 import { everyReplicaHolds } from '../helpers/replica-audit.ts';
 import { smallDiskObstacle } from '../helpers/small-disk.ts';
@@ -28,7 +33,7 @@ suite('syncs that fail under load', { timeout: 290_000, skip: noStrace ?? false 
       const leader = await cluster.leader();
       const sick = cluster.nodes.find(({ nodeId }) => nodeId !== leader)!;
       const endpoint = cluster.node(leader).grpc;
-      const producer = await startProducer(owner, endpoint, 'sync-errors');
+      const producer = await startProducerWithUuid(owner, endpoint, 'sync-errors');
       const load = new LoadProducer(owner, producer, 'sync-errors', LANES);
       for (let count = 1; count <= 3; count++) {
         await sentMore(load, 50);

@@ -6,7 +6,12 @@ import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { decodeEntryHeader } from '../../../src/protocol/log/entry-codec.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
-import { allReceived, LoadProducer, sentMore, startProducer } from '../helpers/official-client.ts';
+import {
+  allReceived,
+  LoadProducer,
+  sentMore,
+  startProducerWithUuid,
+} from '../helpers/official-client.ts';
 import { owning } from '../helpers/owner.ts';
 import { everyReplicaHolds } from '../helpers/replica-audit.ts';
 import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
@@ -50,7 +55,7 @@ suite('rot under load', { timeout: 170_000 }, () => {
       owner.after(() => cluster.close());
       const leader = await cluster.leader();
       const follower = NODE_IDS.find((nodeId) => nodeId !== leader)!;
-      const producer = await startProducer(owner, cluster.node(leader).grpc, 'rot');
+      const producer = await startProducerWithUuid(owner, cluster.node(leader).grpc, 'rot');
       const load = new LoadProducer(owner, producer, 'rot', LANES, 'x'.repeat(1_000));
       await sentMore(load, 400);
       // Again and again the same node, each time another byte of header or payload.
