@@ -14,7 +14,8 @@ export function servesBeforeNoop(replica: Replica): Replica {
     for (const go of waiting.splice(0)) go();
   };
   replica.onRoleChange(({ role, term }) => {
-    const now = role === 'leader' ? { term: Term(term) } : null;
+    // Holding back the proposal that raises the feature level would keep a new group closed, and hide the bug.
+    const now = role === 'leader' && !replica.awaitsMigration() ? { term: Term(term) } : null;
     if (now?.term === leading?.term) return;
     leading = now;
     if (now === null) release();
