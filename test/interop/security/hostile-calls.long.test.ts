@@ -245,7 +245,14 @@ suite('hostile calls', { timeout: 120_000 }, () => {
       const { nameServer } = hostile.cluster;
       const client = rawClient(owner, nameServer);
       const { register, routes } = serviceDefinition('mqraft.NameServer');
-      const node = { cluster: 'evil', group: 'evil', nodeId: 'evil', term: 1, sequence: 1 };
+      const node = {
+        cluster: 'evil',
+        group: 'evil',
+        nodeId: 'evil',
+        term: 1,
+        sequence: 1,
+        standing: 'new',
+      };
       const topics = Array.from({ length: 120_001 }, (_, i) => `t${i}`);
       const registrations: readonly (readonly [object, number, RegExp])[] = [
         [{ ...node, cluster: '' }, GRPC.INVALID_ARGUMENT, /cluster: 0 characters, not 1 to 512/],
