@@ -7,13 +7,14 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { extent } from '../../../test/extent.ts';
 import { DatabaseFile } from '../../../test/store/damaged-database.ts';
+import { HOUR_MS } from '../../base/durations.ts';
 import { FatalError } from '../../base/errors.ts';
 import type { TaskProgress } from '../../base/task-progress.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { DatabaseGuard } from './kv/database-guard.ts';
 import { LmdbKvStore } from './kv/lmdb-kv-store.ts';
 import { checkPages } from './kv/page-check.ts';
-import { ALWAYS_CHECKED_SIZE_BYTES_MAX, CRASH_LOOP_WINDOW_MS } from './limits.ts';
+import { ALWAYS_CHECKED_SIZE_BYTES_MAX } from './limits.ts';
 
 const disk = new NodeDisk();
 const keyOf = (i: number): string => `k${String(i).padStart(5, '0')}`;
@@ -184,10 +185,10 @@ test('a commit that fails on the list of free pages counts as damage', async (t)
 });
 
 /** A large database with a damaged page. Only a start that checks the pages refuses it. */
-async function aLargeDatabase(t: TestContext) {
+async function aLargeDatabase(t: TestContext, sizeBytes = ALWAYS_CHECKED_SIZE_BYTES_MAX) {
   const { directory, file, leaf } = await aDatabase(t);
   file.damage(leaf.number, (page) => page.fill(0));
-  truncateSync(join(directory, 'data.mdb'), ALWAYS_CHECKED_SIZE_BYTES_MAX + file.pageSizeBytes);
+  truncateSync(join(directory, 'data.mdb'), sizeBytes + file.pageSizeBytes);
   let nowMs = 0;
   const guard = new DatabaseGuard(disk, directory, { wallMs: () => nowMs });
   /** Runs that do not close it. @returns for each whether it checked the pages */
@@ -210,9 +211,15 @@ test('a large database is checked in a crash loop, but not again at the next sta
   deepEqual(await crashes(7, 1_000), [false, false, false, true, false, false, true]);
 });
 
+test('a large database is checked if each run ends when the scrubber has reached its last page', async (t) => {
+  // Ten million rows of 100 bytes, at 17 minutes for each million.
+  const { crashes } = await aLargeDatabase(t, 1e9);
+  deepEqual(await crashes(4, 3 * HOUR_MS), [false, false, false, true]);
+});
+
 test('a large database is not checked after crashes far apart, or around an orderly stop', async (t) => {
   const { guard, crashes } = await aLargeDatabase(t);
-  deepEqual(await crashes(6, CRASH_LOOP_WINDOW_MS / 2), Array(6).fill(false));
+  deepEqual(await crashes(6, HOUR_MS / 2), Array(6).fill(false));
   for (let round = 0; round < 2; round++) {
     await guard.closed();
     deepEqual(await crashes(3, 1_000), [false, false, false]);

@@ -91,7 +91,7 @@ export const ALWAYS_CHECKED_SIZE_BYTES_MAX = 8 * MIB;
  * it. The start after an ordinary crash or power cut must not depend on the size of the database.
  */
 export const CRASH_LOOP_RUN_COUNT = 3;
-export const CRASH_LOOP_WINDOW_MS = 30 * 60_000;
+export const CRASH_LOOP_WINDOW_MS_MIN = 30 * 60_000;
 /** Leaves that the check reads at once. */
 export const CHECKED_PAGES_AT_ONCE = 32;
 /** Values share blocks of this size until they are committed. */

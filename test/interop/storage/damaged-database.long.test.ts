@@ -15,10 +15,16 @@ import { TestCluster } from '../helpers/test-cluster.ts';
 const MESSAGE_COUNT = 3_000;
 const BATCH_SIZE = 100;
 const topic = 'orders';
+/** Otherwise the scrubber may meet the page before the reader does, and LMDB ends a cursor's step in another way than a lookup. */
+const UNSCRUBBED = ['--scrub-rate-bytes', '0'];
 
 /** A stopped group of one, with a damaged page in the middle of its consume queue. */
-async function aDamagedNode(t: TestContext, change: (page: Buffer) => unknown) {
-  const cluster = await TestCluster.start({ nodeCount: 1 });
+async function aDamagedNode(
+  t: TestContext,
+  change: (page: Buffer) => unknown,
+  brokerArgs = UNSCRUBBED,
+) {
+  const cluster = await TestCluster.start({ nodeCount: 1, brokerArgs });
   t.after(() => cluster.close());
   const client = clientOf(cluster);
   t.after(() => client.close());
@@ -74,6 +80,16 @@ test('a large database that keeps ending the node by a signal is rebuilt', async
   enlarge();
   for (let run = 0; run < CRASH_LOOP_RUN_COUNT; run++)
     ok(typeof (await endOfReading(cluster)) === 'string');
+  await servesEverything(cluster, /has a wrong header/);
+});
+
+test('a damaged page of a large database that only the scrubber meets is rebuilt', async (t) => {
+  const { cluster, enlarge } = await aDamagedNode(t, (page) => page.fill(0), []);
+  enlarge();
+  for (let run = 0; run < CRASH_LOOP_RUN_COUNT; run++) {
+    await cluster.startNode('n1');
+    equal(await cluster.exitOf('n1'), 'SIGABRT');
+  }
   await servesEverything(cluster, /has a wrong header/);
 });
 

@@ -14,7 +14,8 @@ import type { Disk } from '../../../io/disk.ts';
 import {
   ALWAYS_CHECKED_SIZE_BYTES_MAX,
   CRASH_LOOP_RUN_COUNT,
-  CRASH_LOOP_WINDOW_MS,
+  CRASH_LOOP_WINDOW_MS_MIN,
+  ROW_SCRUB,
 } from '../limits.ts';
 import { hasSignature, META_SIZE_BYTES } from './lmdb-format.ts';
 import { checkPages } from './page-check.ts';
@@ -24,6 +25,8 @@ const OPEN_ATTEMPTS_MAX = 2;
 
 const META_PAGE_COUNT = 2;
 const PAGE_SIZE_BYTES_MIN = 4096;
+/** In the file: LMDB's pointer and node header take 10 bytes, and the key and checksum the rest. */
+const ROW_SIZE_BYTES_MIN = 16;
 
 export class DatabaseGuard {
   readonly #disk: Disk;
@@ -73,7 +76,9 @@ export class DatabaseGuard {
       return `the file has only ${sizeBytes} bytes`;
     const header = await this.#disk.read(this.#dataPath, 0, META_SIZE_BYTES);
     if (!hasSignature(header)) return 'the file is not an LMDB database';
-    const isChecked = sizeBytes <= ALWAYS_CHECKED_SIZE_BYTES_MAX || (await this.#countRun());
+    const isChecked =
+      sizeBytes <= ALWAYS_CHECKED_SIZE_BYTES_MAX ||
+      (await this.#countRun(crashLoopWindowMs(sizeBytes)));
     if (!isChecked) return null;
     return checkPages({ disk: this.#disk, path: this.#dataPath, sizeBytes, onProgress });
   }
@@ -83,16 +88,22 @@ export class DatabaseGuard {
    * another one.
    * @returns whether this run follows a crash loop
    */
-  async #countRun(): Promise<boolean> {
+  async #countRun(windowMs: number): Promise<boolean> {
     if (this.#clock === null) return false;
     const nowMs = this.#clock.wallMs();
     const sizeBytes = (await this.#disk.sizeOf(this.#runsPath)) ?? 0;
     const noted = sizeBytes === 0 ? [] : await this.#disk.read(this.#runsPath, 0, sizeBytes);
     const startsMs = Buffer.from(noted).toString().split('\n').map(Number.parseFloat);
-    const recentMs = startsMs.filter((atMs) => Math.abs(nowMs - atMs) <= CRASH_LOOP_WINDOW_MS);
+    const recentMs = startsMs.filter((atMs) => Math.abs(nowMs - atMs) <= windowMs);
     const isLoop = recentMs.length >= CRASH_LOOP_RUN_COUNT;
     const keptMs = isLoop ? [nowMs] : [...recentMs, nowMs];
     await this.#disk.writeFile(this.#runsPath, Buffer.from(keptMs.join('\n')));
     return isLoop;
   }
+}
+
+/** The scrubber begins at the first row in every run, so a run may last a whole pass before it meets the damaged page. */
+function crashLoopWindowMs(sizeBytes: number): number {
+  const stepCountMax = sizeBytes / ROW_SIZE_BYTES_MIN / ROW_SCRUB.stepRowsMax;
+  return CRASH_LOOP_WINDOW_MS_MIN + CRASH_LOOP_RUN_COUNT * stepCountMax * ROW_SCRUB.stepPauseMs;
 }
