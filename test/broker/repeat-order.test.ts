@@ -132,6 +132,22 @@ test('a silent node holds up a queue for 200 ms, and then for less', async (t) =
   equal((await bodiesOf(0)).join(''), 'xyx1y2');
 });
 
+test('a node that answers the leader late tells a retry from a repeat by itself', async (t) => {
+  for (const isRetry of [true, false]) {
+    const { a, bodiesOf, clock, pipeline, sendTimingOut } = await openScene(t);
+    await (isRetry ? sendTimingOut(a.client, { UNIQ_KEY: 'pay' }) : pipeline(a.client, ['pay']));
+    a.fallSilent();
+    const [timers, sending] = [t.mock.method(clock, 'setTimer'), pipeline(a.client, ['pay'])];
+    const isAsked = () =>
+      timers.mock.calls.some(({ arguments: [ms] }) => ms === CLASSIC_REPEATS.checkMs);
+    while (!isAsked()) await settled();
+    timers.mock.restore();
+    await clock.advanceSettling(CLASSIC_REPEATS.checkMs);
+    await sending;
+    equal((await bodiesOf(0)).join(''), isRetry ? 'pay' : 'paypay');
+  }
+});
+
 test('a repeat that is recognised after later sends were stored fails, and can be sent again', async (t) => {
   const { a, b, bodiesOf, clock, pipeline, sendTimingOut, write } = await openScene(t);
   await sendTimingOut(a.client, { UNIQ_KEY: 'pay' });

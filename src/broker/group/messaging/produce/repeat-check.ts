@@ -9,6 +9,7 @@ import { BrokerError } from '../../../common/broker-api.ts';
 import { nameOfFirstSend, tellerOf, toldKeyOf } from '../../../common/first-sends.ts';
 import type { ReceiptHeard } from '../../../common/front-requests.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../../common/limits/produce.ts';
+import { entryNodeIn } from '../../../common/message-identity.ts';
 import type { GroupContext } from '../../core/context.ts';
 import { shownPhysicalOf } from '../../core/messages/shown-message.ts';
 import { isOfOtherSend, sendOf } from './first-outcome.ts';
@@ -50,11 +51,12 @@ export class RepeatCheck {
     // A batch is retried as a whole, so a partial match is a deliberate repeat.
     if (attempts.some((each) => each.first === null || sendOf(each.first) !== sendOf(first)))
       return true;
-    return !(await this.#isUnanswered(attempt, first));
+    // A node that took both sends is slow, not gone. It needs no other node to decide, so the leader leaves that to it.
+    return !((await this.#isUnanswered(attempt, first)) ?? isOfSameNode(attempt, first));
   }
 
-  /** Whether a node has the proof that the first send got no OK. */
-  #isUnanswered({ message: { messageId } }: Attempt, first: MessagePlace): Promise<boolean> {
+  /** Whether a node has the proof that the first send got no OK; null if no answer came in time. */
+  #isUnanswered({ messageId }: Attempt, first: MessagePlace): Promise<boolean | null> {
     const { groupId, state } = this.#options;
     const physicalOffset =
       first.brokerGroup === undefined
@@ -73,13 +75,13 @@ export class RepeatCheck {
   }
 
   /** The sends of a queue are checked one after the other, so a silent node must not hold up each of them. */
-  #ask(brokerGroup: string, request: ReceiptHeard): Promise<boolean> {
+  #ask(brokerGroup: string, request: ReceiptHeard): Promise<boolean | null> {
     const { askFront, brokerGroups, clock, groupId } = this.#options;
     const isHurried = clock.monotonicMs() - this.#timedOutAtMs < LIMITS.hurriedMs;
     return new Promise((resolve, reject) => {
       const timer = clock.setTimer(isHurried ? LIMITS.hurriedCheckMs : LIMITS.checkMs, () => {
         this.#timedOutAtMs = clock.monotonicMs();
-        resolve(false);
+        resolve(null);
       });
       const asked =
         brokerGroup === groupId
@@ -97,4 +99,9 @@ export class RepeatCheck {
 
 function isUnchecked(attempt: Attempt): boolean {
   return isOfOtherSend(attempt.first) && attempt.first !== attempt.checked && attempt.isClassic;
+}
+
+function isOfSameNode({ sender }: Attempt, { entryGroup = '' }: MessagePlace): boolean {
+  const node = entryNodeIn(entryGroup);
+  return node !== '' && node === entryNodeIn(sender ?? '');
 }
