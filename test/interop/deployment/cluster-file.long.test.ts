@@ -255,11 +255,13 @@ async function scenario(owner: Owner): Promise<void> {
     return output;
   });
 
-  // The link fails first, so that the standbys lack acknowledged messages.
+  // The link fails first, so that the standbys of both broker groups lack acknowledged messages.
   for (const machine of [11, 12, 13]) await run(`ssh ${hostOf(machine)} ip link set eth0 down`);
-  await run(
-    'mq-raft send orders last --count 6 --namesrv 10.0.0.1:9876 --ca payments/ca/ca.crt --credentials payments/access.key',
-  );
+  for (const brokerGroup of ['broker-a', 'broker-b']) {
+    await run(
+      `mq-raft send orders last --count 3 --broker-group ${brokerGroup} --namesrv 10.0.0.1:9876 --ca payments/ca/ca.crt --credentials payments/access.key`,
+    );
+  }
   await site.until(OPERATOR, `[ $(${EXPORT} | grep -c '"last') = 6 ]`);
   await run('mkdir old');
   for (const [nodeId, machine] of Object.entries(EAST)) {
