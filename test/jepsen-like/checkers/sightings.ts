@@ -64,6 +64,12 @@ export class Sightings {
     return new Sightings(operations, places);
   }
 
+  /** Forgets up to `count` places of a message. The one that was noted first, as that of its receipt, stands for it. */
+  excuseCopies(name: string, count = Number.POSITIVE_INFINITY): void {
+    const places = this.placesOf.get(name);
+    for (const place of [...(places?.keys() ?? [])].slice(1, 1 + count)) places?.delete(place);
+  }
+
   #noteSend({ action, outcome }: OperationOf<'send'>): void {
     const { topic, producer } = action;
     for (const { id, sequence } of action.messages) {
@@ -85,17 +91,10 @@ export class Sightings {
     }
   }
 
-  /**
-   * Each classic try whose outcome is open may have stored a copy (docs/messages.md#classic-clients). The place of the
-   * receipt was noted first, and stands for the message.
-   */
+  /** Each classic try whose outcome is open may have stored a copy (docs/messages.md#classic-clients). */
   #excuseOpenTries({ action, openTryCount = 0, outcome }: OperationOf<'send'>): void {
     const spareCount = outcome === 'ok' ? openTryCount : openTryCount - 1;
-    for (const { id } of action.messages) {
-      const places = this.placesOf.get(`${action.topic} ${id}`);
-      for (const place of [...(places?.keys() ?? [])].slice(1, 1 + spareCount))
-        places?.delete(place);
-    }
+    for (const { id } of action.messages) this.excuseCopies(`${action.topic} ${id}`, spareCount);
   }
 
   #notePlace(topic: string, id: string, queueId: number, queueOffset: number): void {

@@ -1,4 +1,5 @@
 /** One official client in a process of its own; see official.ts. Ends when its standard input ends. */
+import { randomUUID } from 'node:crypto';
 import { type MessageView, Producer, SimpleConsumer } from 'rocketmq-client-nodejs';
 import definitions from 'rocketmq-client-nodejs/proto/apache/rocketmq/v2/definition_pb.js';
 import { crc32 } from '../../../src/base/crc32.ts';
@@ -48,6 +49,8 @@ async function produce(): Promise<void> {
     logger: quietLogger as never,
     namespace: '',
   });
+  if (role === 'uuid-producer')
+    Object.assign(producer, { clientId: `${producer.clientId}@${randomUUID()}` });
   await producer.startup();
   for (let sequence = 0; !isStopping; sequence++) {
     const startedAtMs = performance.now();
@@ -128,6 +131,6 @@ async function listen(): Promise<void> {
   while (!isStopping) await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
 }
 
-const work = { producer: produce, consumer: consume, listener: listen }[role ?? ''];
-await work?.();
+const works = { producer: produce, 'uuid-producer': produce, consumer: consume, listener: listen };
+await works[role as keyof typeof works]();
 process.exit(0);

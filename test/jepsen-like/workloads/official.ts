@@ -28,15 +28,20 @@ export const officialWorkload: Workload = {
   prepare: (context) => makeTopic(context, 'official', 'official', 4),
   run: async (context) => {
     await Promise.all(
-      (['producer', 'consumer'] as const).map((role) => keepRunning(context, role)),
+      (['producer', 'uuid-producer', 'consumer'] as const).map((role) =>
+        keepRunning(context, role),
+      ),
     );
   },
 };
 
-/** `listener`: a producer that sends nothing, and is asked about the transactions of others. */
+/**
+ * `uuid-producer` has the client id that docs/messages.md#repeated-sends advises. `listener` is a producer that sends
+ * nothing, and is asked about the transactions of others.
+ */
 export async function keepRunning(
   context: WorkloadContext,
-  role: 'producer' | 'consumer' | 'listener',
+  role: 'producer' | 'uuid-producer' | 'consumer' | 'listener',
 ): Promise<void> {
   const random = new Prng(context.seed, `official-${role}`);
   for (let life = 0; !context.stopping.aborted; life++) {
