@@ -1,14 +1,11 @@
 /** Every acknowledged message is there, once, whole, in one place; and nothing is there that was refused. */
 import type { Evidence } from '../history/evidence.ts';
-import { nodeRetriesInDoubt } from './node-retries.ts';
 import { replayMessages } from './replay.ts';
 import { keptFrom, Sightings } from './sightings.ts';
 import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
 
 export function checkMessages(evidence: Evidence): Verdict {
   const sightings = Sightings.of(evidence);
-  const inDoubt = nodeRetriesInDoubt(evidence, sightings);
-  for (const name of inDoubt) sightings.excuseCopies(name);
   const replayed = replayMessages(sightings);
   const anomalies: Anomaly[] = [
     ...missing(replayed.owed, sightings, keptFrom(evidence)),
@@ -23,7 +20,7 @@ export function checkMessages(evidence: Evidence): Verdict {
     acknowledged,
     received: sightings.received.size,
     bundles: partsByBundle(sightings).size,
-    nodeRetriesInDoubt: inDoubt.length,
+    nodeRetriesInDoubt: sightings.nodeRetriesInDoubt.size,
     // Open sends whose message is there all the same.
     recovered: [...sightings.sendings].filter(
       ([name, { isOk }]) => !isOk && sightings.received.has(name),

@@ -1,6 +1,7 @@
 /** What all clients and disks together say of each message: where it is, who sent it, who has seen it. */
 import type { Evidence, StoredPlace } from '../history/evidence.ts';
 import { isVerb, type Operation, type OperationOf } from '../history/operation.ts';
+import { firstOfTriesInDoubt } from './node-retries.ts';
 
 export interface Sending {
   readonly topic: string;
@@ -32,6 +33,8 @@ export class Sightings {
   readonly received = new Set<string>();
   /** By queue: the highest offset that anybody was given. */
   readonly highest = new Map<string, number>();
+  /** Topic and id of the messages that node-retries.ts excuses. `placesOf` has only their first copy. */
+  readonly nodeRetriesInDoubt = new Set<string>();
 
   constructor(operations: readonly Operation[], stored: readonly StoredPlace[] = []) {
     this.sends = operations.filter(isVerb('send'));
@@ -60,14 +63,10 @@ export class Sightings {
     for (const send of this.sends) if (send.workload === 'classic') this.#excuseOpenTries(send);
   }
 
-  static of({ operations, places }: Evidence): Sightings {
-    return new Sightings(operations, places);
-  }
-
-  /** Forgets up to `count` places of a message. The one that was noted first, as that of its receipt, stands for it. */
-  excuseCopies(name: string, count = Number.POSITIVE_INFINITY): void {
-    const places = this.placesOf.get(name);
-    for (const place of [...(places?.keys() ?? [])].slice(1, 1 + count)) places?.delete(place);
+  static of(evidence: Evidence): Sightings {
+    const sightings = new Sightings(evidence.operations, evidence.places);
+    for (const send of sightings.sends) sightings.#excuseNodeRetries(send, evidence);
+    return sightings;
   }
 
   #noteSend({ action, outcome }: OperationOf<'send'>): void {
@@ -91,10 +90,26 @@ export class Sightings {
     }
   }
 
-  /** Each classic try whose outcome is open may have stored a copy (docs/messages.md#classic-clients). */
+  /**
+   * Each classic try whose outcome is open may have stored a copy (docs/messages.md#classic-clients). The place of the
+   * receipt was noted first, and stands for the message.
+   */
   #excuseOpenTries({ action, openTryCount = 0, outcome }: OperationOf<'send'>): void {
     const spareCount = outcome === 'ok' ? openTryCount : openTryCount - 1;
-    for (const { id } of action.messages) this.excuseCopies(`${action.topic} ${id}`, spareCount);
+    for (const { id } of action.messages) {
+      const places = this.placesOf.get(`${action.topic} ${id}`);
+      for (const place of [...(places?.keys() ?? [])].slice(1, 1 + spareCount))
+        places?.delete(place);
+    }
+  }
+
+  #excuseNodeRetries(send: OperationOf<'send'>, evidence: Evidence): void {
+    const name = `${send.action.topic} ${send.action.messages[0]?.id}`;
+    const first = firstOfTriesInDoubt(send, this.placesOf.get(name)?.size ?? 0, evidence);
+    if (first === null) return;
+    this.nodeRetriesInDoubt.add(name);
+    this.placesOf.delete(name);
+    this.#notePlace(first.topic, first.id, first.queueId, first.queueOffset);
   }
 
   #notePlace(topic: string, id: string, queueId: number, queueOffset: number): void {
