@@ -148,6 +148,16 @@ test('a node that answers the leader late tells a retry from a repeat by itself'
   }
 });
 
+test("a node tells a retry from a repeat by itself if the leader's call to it breaks", async (t) => {
+  for (const isRetry of [true, false]) {
+    const { a, bodiesOf, pipeline, sendTimingOut } = await openScene(t);
+    await (isRetry ? sendTimingOut(a.client, { UNIQ_KEY: 'pay' }) : pipeline(a.client, ['pay']));
+    t.mock.method(a.told, 'answer', async () => null);
+    await pipeline(a.client, ['pay']);
+    equal((await bodiesOf(0)).join(''), isRetry ? 'pay' : 'paypay');
+  }
+});
+
 test('a repeat that is recognised after later sends were stored fails, and can be sent again', async (t) => {
   const { a, b, bodiesOf, clock, pipeline, sendTimingOut, write } = await openScene(t);
   await sendTimingOut(a.client, { UNIQ_KEY: 'pay' });

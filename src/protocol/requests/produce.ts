@@ -227,7 +227,7 @@ export const receiptHeard = defineRequest('receiptHeard', 28, {
   },
   answer: answer('receiptFate', 28, {
     isHeard: field(1, flag),
-    /** After a dry run: a node has the proof. */
+    /** After a dry run: whether a node has the proof. Absent if that is unknown, because a node has not answered. */
     isUnanswered: field(2, optional(flag)),
   }),
   routeBy: 'askedGroup',

@@ -94,7 +94,7 @@ export class SentReceipts {
   async prove(physicalOffset: PhysicalOffset, firstSend: string): Promise<boolean> {
     if (this.#takeProof(physicalOffset, firstSend)) return true;
     const question = { kind: 'receiptHeard', physicalOffset, firstSend } as const;
-    return (await this.#askOthers(question, ({ isHeard }) => !isHeard)) !== null;
+    return typeof (await this.#askOthers(question, ({ isHeard }) => !isHeard)) === 'object';
   }
 
   /** Answers the leader, or a node that is about to give the receipt to a second send. */
@@ -117,7 +117,9 @@ export class SentReceipts {
     const own = { kind: 'receiptFate', isHeard, isUnanswered } as const;
     const isKnown = (fate: Fate) => fate.isHeard || fate.isUnanswered === true;
     if (request.claimedFrom === undefined || isKnown(own)) return own;
-    return (await this.#askOthers({ ...request, claimedFrom: undefined }, isKnown)) ?? own;
+    const fate = await this.#askOthers({ ...request, claimedFrom: undefined }, isKnown);
+    if (fate === 'silence') return { kind: 'receiptFate', isHeard: false };
+    return fate === 'none' ? own : fate;
   }
 
   #takeProof(offset: PhysicalOffset, firstSend: string): boolean {
@@ -138,14 +140,21 @@ export class SentReceipts {
     return isRemembered && !this.#isTaken(offset);
   }
 
-  /** @returns the first answer that is wanted, which ends the wait for a silent node; null if there is none */
-  #askOthers(request: ReceiptHeard, isWanted: (fate: Fate) => boolean): Promise<Fate | null> {
+  /**
+   * @returns the first answer that is wanted, which ends the wait for a silent node. If there is none, `silence` says that
+   * a node has not answered
+   */
+  #askOthers(
+    request: ReceiptHeard,
+    isWanted: (fate: Fate) => boolean,
+  ): Promise<Fate | 'none' | 'silence'> {
     return new Promise((resolve, reject) => {
       const asked = this.#nodes.others().map(async (node) => {
         const fate = await this.#nodes.ask(node, request);
         if (fate !== null && isWanted(fate)) resolve(fate);
+        return fate;
       });
-      Promise.all(asked).then(() => resolve(null), reject);
+      Promise.all(asked).then((all) => resolve(all.includes(null) ? 'silence' : 'none'), reject);
     });
   }
 

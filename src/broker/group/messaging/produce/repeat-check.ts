@@ -51,11 +51,11 @@ export class RepeatCheck {
     // A batch is retried as a whole, so a partial match is a deliberate repeat.
     if (attempts.some((each) => each.first === null || sendOf(each.first) !== sendOf(first)))
       return true;
-    // A node that took both sends is slow, not gone. It needs no other node to decide, so the leader leaves that to it.
+    // A node that took both sends is not gone. It needs no other node to decide, so the leader leaves that to it.
     return !((await this.#isUnanswered(attempt, first)) ?? isOfSameNode(attempt, first));
   }
 
-  /** Whether a node has the proof that the first send got no OK; null if no answer came in time. */
+  /** Whether a node has the proof that the first send got no OK; null if a node has not answered in time. */
   #isUnanswered({ messageId }: Attempt, first: MessagePlace): Promise<boolean | null> {
     const { groupId, state } = this.#options;
     const physicalOffset =
@@ -90,8 +90,8 @@ export class RepeatCheck {
       asked
         .finally(() => timer.cancel())
         .then(
-          ({ isUnanswered }) => resolve(isUnanswered === true),
-          (error) => (error instanceof BrokerError ? resolve(false) : reject(error)),
+          ({ isUnanswered }) => resolve(isUnanswered ?? null),
+          (error) => (error instanceof BrokerError ? resolve(null) : reject(error)),
         );
     });
   }
