@@ -718,21 +718,13 @@ const CASES: readonly Case[] = [
     bad: { replicas: [replica('n1'), replica('n2', { lastIndex: 8, digests: [] })] },
     nearMiss: { replicas: [replica('n1'), replica('n2')] },
   },
-  ...[
-    { because: 'retired', lastIndex: 8, what: 'a retired node lacks an entry that it reported' },
-    {
-      because: 'stopped',
-      lastIndex: 10,
-      what: 'only a retired broker group writes while it stops',
-    },
-  ].map(({ because, lastIndex, what }) => {
-    const stopped = (why: string, end: number) => ({
-      nodes: [ended(why)],
+  ...(['lastIndex', 'appliedIndex'] as const).map((field) => {
+    const stoppedAt = (index: number) => ({
       statuses: [status('n1', 1), status('n2', 1)],
-      replicas: [replica('n1'), replica('n2', { lastIndex: end, digests: [] })],
+      replicas: [replica('n1'), replica('n2', { [field]: index, digests: [] })],
     });
-    const [bad, nearMiss] = [stopped(because, lastIndex), stopped('retired', 10)];
-    return { kind: 'replicas-differ' as const, what, bad, nearMiss };
+    const what = `the ${field} on disk is below what the node reported; one written during the stop is above it`;
+    return { kind: 'replicas-differ' as const, what, bad: stoppedAt(8), nearMiss: stoppedAt(10) };
   }),
   {
     kind: 'replicas-differ',

@@ -125,11 +125,11 @@ function digests({ replicas }: Evidence): readonly Anomaly[] {
 }
 
 /**
- * A retired broker group is stopped under load, so its leader can write during the stop.
- * @returns the last entry that all its nodes had reported as applied; infinity for any other broker group
+ * A leader also writes without a request, so an entry can arrive during the stop. It is not a leftover: the run
+ * ends only once all nodes have reported the same last entry (`untilEqual`).
+ * @returns the last entry that all nodes had reported as applied
  */
-function restIndexOf({ replicas, nodes, statuses }: Evidence): number {
-  if (!nodes.some((line) => line.kind === 'ended' && line.because === 'retired')) return Infinity;
+function restIndexOf({ replicas, statuses }: Evidence): number {
   const reported = replicas.map(({ node }) => statuses.findLast((line) => line.node === node));
   return Math.min(...reported.map((line) => line?.appliedIndex ?? Infinity));
 }

@@ -214,7 +214,7 @@ export class Cluster {
     return left <= this.nodes.length / 2;
   }
 
-  /** All run and have applied the same entries. */
+  /** All run, have applied the same entries, and hold no further one. */
   async untilEqual(timeoutMs: number, nodes = this.nodes): Promise<void> {
     const watch = this.groups.find((group) => group.nodes === nodes)?.watch ?? this.watch;
     await until('all nodes at the same applied entry', timeoutMs, async () => {
@@ -223,9 +223,12 @@ export class Cluster {
       }
       const now = await watch.ask(nodes);
       if (now.some((status) => status === null)) return null;
-      const applied = now.map((status) => status?.appliedIndex);
-      const commit = now.map((status) => status?.commitIndex);
-      return [...applied, ...commit].every((index) => index === applied[0]) ? true : null;
+      const indices = now.flatMap((each) => [
+        each?.appliedIndex,
+        each?.commitIndex,
+        each?.lastIndex,
+      ]);
+      return new Set(indices).size === 1 || null;
     });
   }
 
