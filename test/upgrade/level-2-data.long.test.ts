@@ -135,7 +135,9 @@ async function usersAndRules({ cluster, cwd, before, after }: Scene) {
     };
     const allowed = await send('shop', added!.secret);
     equal(allowed.code, 0, allowed.stderr);
-    match((await send('shop-safe', added!.secret)).stderr, /"app" may not pub/);
+    // Like any client, `send` first asks for the route, which one of three actions allows.
+    const denied = await send('shop-safe', added!.secret);
+    match(denied.stderr, /"app" may not get or pub or sub on topic "shop-safe"/);
     match((await send('shop', 'not its secret')).stderr, /There is no user/);
   };
 }

@@ -9,7 +9,10 @@ test('a client gets what its user may do, and whatever is refused is on record',
   match(await scene.sends(APP, 'orders-1'), /^[0-9A-F]{34}$/);
   await Promise.all([
     ...WRONG.map(([, credentials]) => rejects(scene.sends(credentials, 'orders-1'), REFUSED)),
-    rejects(scene.sends(APP, 'secrets'), /"app" may not get or pub or sub on topic "secrets"/),
+    rejects(
+      scene.sends(APP, 'secrets'),
+      /"app" may not get or pub or sub on topic "secrets".* --action get,pub,sub/,
+    ),
   ]);
 
   const [{ nodeId = '' } = {}] = scene.cluster.nodes;

@@ -106,7 +106,7 @@ function denial({ user }: User, { resource, name, anyOf }: Need): BrokerError {
   const values = {
     user,
     actions: joined('alternatives', anyOf.map(verbatim)),
-    action: String(anyOf[0]),
+    action: anyOf.join(','),
   };
   if (resource === 'cluster') return brokerError('deniedOnCluster', values);
   return brokerError(resource === 'topic' ? 'deniedOnTopic' : 'deniedOnGroup', { ...values, name });
