@@ -15,7 +15,9 @@ export function sampleOf({ archiverPid, brokers, groups: [first] }: Site): Proce
   const all: Record<string, Processes[string]> = {};
   const add = (name: string, measure: () => Processes[string]): void => {
     try {
-      all[name] = measure();
+      const usage = measure();
+      // The status of a process that is ending has no memory.
+      if (!Number.isNaN(usage.memoryMib)) all[name] = usage;
     } catch (error) {
       if (!(error instanceof Error && 'code' in error && GONE_CODES.includes(error.code)))
         throw error;
