@@ -71,6 +71,7 @@ export class RoundDelivery {
     const { clock, positions, proposer, replica, time } = this.#context;
     const lateAtMs = clock.monotonicMs() + EXPANDING.answerMsMax;
     const topicNumber = replica.state.topicNumber(this.#options.topic);
+    const isTopicGone = () => replica.state.topicNumber(this.#options.topic) !== topicNumber;
     const planned: PlannedPoll[] = [];
     for (const each of all) {
       each.messages = await this.#read(term, each);
@@ -82,6 +83,8 @@ export class RoundDelivery {
       if (hasForeign && clock.monotonicMs() >= lateAtMs) break;
     }
     onLeftOut(all.length - planned.length);
+    // The command names the topic, so in a new one of that name it would skip the messages at these offsets.
+    if (isTopicGone()) return;
     // Later plans build on the offsets of earlier ones, so if one plan is dropped, all are made again.
     const isDropped = planned.some(({ poll }) => poll.isGone || this.isPaused(poll));
     if (isDropped || this.#hasGateClosed(planned)) return;
@@ -97,7 +100,7 @@ export class RoundDelivery {
       changing.map((each) => this.#record(each, atMs)),
     );
     // The offsets that clients see are deleted with the topic.
-    if (replica.state.topicNumber(this.#options.topic) !== topicNumber) return;
+    if (isTopicGone()) return;
     for (const [at, each] of changing.entries()) {
       const result = results[at];
       assert(result?.kind === 'delivered', 'a delivery has its own result');
