@@ -25,6 +25,7 @@ import { isReservedKind, quoted } from '../../../common/names.ts';
 import { commandRecord } from '../../core/leader/proposer.ts';
 import { topicNotFound } from '../../core/metadata/metadata.ts';
 import { isAdministrator, keepingSuperUser } from '../../core/metadata/super-users.ts';
+import type { Deletions } from './deletions.ts';
 import type { Surroundings } from './head.ts';
 import { exists, itemOf, openPlacement, removalCommands, settingCommands } from './items.ts';
 import { CATALOGUE } from './limits.ts';
@@ -36,9 +37,11 @@ export const JOIN_LOCK = 'catalogue: join';
 
 export class Admissions {
   readonly #context: Surroundings;
+  readonly #deletions: Deletions;
 
-  constructor(context: Surroundings) {
+  constructor(context: Surroundings, deletions: Deletions) {
     this.#context = context;
+    this.#deletions = deletions;
   }
 
   /**
@@ -107,6 +110,8 @@ export class Admissions {
     const { groupId, locks, state } = this.#context;
     const key = itemKey('topic', topic);
     if (isReservedKind(topic) || this.#has(key)) return;
+    // Otherwise the survey would find a deleted topic in a broker group that is behind, and bring it back.
+    await this.#deletions.requireCopied(topic, CATALOGUE.questionMs);
     const { held, silent } = await this.survey(key, scoped !== undefined);
     const [first] = held.values();
     if (first === undefined) throw topicNotFound(topic);

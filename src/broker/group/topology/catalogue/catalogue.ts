@@ -25,6 +25,7 @@ import { decided, type Handlers, read, type ServeContext } from '../../core/lead
 import { rejoinWaitOf } from '../../core/leader/rejoin-wait.ts';
 import { Admissions } from './admissions.ts';
 import { Copy, type CopyTools } from './copy.ts';
+import { Deletions } from './deletions.ts';
 import { differencesIn, messageAbout } from './differences.ts';
 import { Forming, hasJoined, seniorityOf } from './forming.ts';
 import { Head, positionOf, type Surroundings } from './head.ts';
@@ -44,6 +45,7 @@ import { TopicShares } from './topic-shares.ts';
 export class Catalogue implements CatalogueAccess, LeaderTask {
   readonly head: Head;
   readonly copy: Copy;
+  readonly deletions: Deletions;
   readonly admissions: Admissions;
   readonly overrides: OverrideWriter;
   readonly #context: Surroundings;
@@ -63,7 +65,8 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     this.#rounds = new PeriodicTask(context.clock, () => this.#round());
     this.head = new Head(context);
     this.copy = new Copy(context, this.head, tools);
-    this.admissions = new Admissions(context);
+    this.deletions = new Deletions(context, this.head);
+    this.admissions = new Admissions(context, this.deletions);
     this.overrides = new OverrideWriter(context);
     this.#forming = new Forming(context, this.head);
     this.#tools = tools;

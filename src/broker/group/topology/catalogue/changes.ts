@@ -20,7 +20,6 @@ import type { BrokerRequest, BrokerResponse } from '../../../common/broker-api.t
 import { requireCaller } from '../../../common/slices.ts';
 import type { AnyHandler, Handlers, ServeContext } from '../../core/leader/handlers.ts';
 import type { Catalogue } from './catalogue.ts';
-import { Deletions } from './deletions.ts';
 import type { Surroundings } from './head.ts';
 import { exists, itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
@@ -47,14 +46,12 @@ export class Changes {
   readonly #catalogue: Catalogue;
   readonly #handlers: Handlers;
   readonly #scoped: ScopedChanges;
-  readonly #deletions: Deletions;
 
   constructor(context: Surroundings, catalogue: Catalogue, handlers: Handlers) {
     this.#context = context;
     this.#catalogue = catalogue;
     this.#handlers = handlers;
     this.#scoped = new ScopedChanges(context, catalogue, handlers);
-    this.#deletions = new Deletions(context, catalogue.head);
   }
 
   /** Any request that the leader answers. */
@@ -96,7 +93,7 @@ export class Changes {
     await this.#catalogue.requireHere();
     await this.#catalogue.requireSole();
     if ((request.kind === 'topicPut' || request.kind === 'topicChange') && creates(request)) {
-      await this.#deletions.requireCopied(request.topic, call);
+      await this.#requireDeletionCopied(request.topic, call);
     }
     const change = async () => {
       requireCaller(call.signal);
@@ -106,7 +103,7 @@ export class Changes {
     const named = namedBy(request, {});
     const isOfSettings = Object.keys(named).length > 0 || request.kind === 'groupChange';
     const answer = await (isOfSettings ? overrides.everywhere(key, named, change) : change());
-    if (request.kind === 'topicDelete') await this.#deletions.requireCopied(request.topic, call);
+    if (request.kind === 'topicDelete') await this.#requireDeletionCopied(request.topic, call);
     if (
       request.kind === 'topicPut' ||
       request.kind === 'topicChange' ||
@@ -120,6 +117,11 @@ export class Changes {
       await admissions.enterTopic(request.topic);
     }
     return answer;
+  }
+
+  /** Uses half the time, so that the caller is still waiting when it is told which broker group did not answer. */
+  #requireDeletionCopied(topic: string, { remainingMs }: ServeContext): Promise<void> {
+    return this.#catalogue.deletions.requireCopied(topic, remainingMs / 2);
   }
 
   async #elsewhere(

@@ -13,7 +13,6 @@ import {
   splitKey,
 } from '../../../../store/state/features/catalogue/tables.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
-import type { ServeContext } from '../../core/leader/handlers.ts';
 import type { Head, Surroundings } from './head.ts';
 import { activeMembers } from './topic-shares.ts';
 
@@ -37,7 +36,7 @@ export class Deletions {
   }
 
   /** Resolves once no broker group has a deleted topic of this name. @throws BrokerError timeout */
-  async requireCopied(topic: string, { remainingMs }: ServeContext): Promise<void> {
+  async requireCopied(topic: string, timeoutMs: number): Promise<void> {
     this.#readJournal();
     if (!this.#unconfirmed.has(itemKey('topic', topic))) return;
     const askedAt = this.#read.version;
@@ -45,8 +44,7 @@ export class Deletions {
     const others = activeMembers(this.#context).filter((each) => each !== groupId);
     await mapBounded(others, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
       try {
-        // Use half the time, so that the caller is still waiting when it is told which broker group did not answer.
-        await brokerGroups().ask(brokerGroup, { kind: 'catalogueCatchUp' }, remainingMs / 2);
+        await brokerGroups().ask(brokerGroup, { kind: 'catalogueCatchUp' }, timeoutMs);
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;
         throw brokerError('deletionNotCopied', { topic, brokerGroup, why: error });
