@@ -5,6 +5,7 @@
 import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { LogPaths } from '../../../src/store/log/segments/log-paths.ts';
 import type { BrokerNode } from '../harness/broker-node.ts';
 import { until } from '../harness/cluster.ts';
 import { run } from '../harness/shell.ts';
@@ -83,6 +84,8 @@ async function setAside(
   if (by === 'oldImage') {
     await node.kill('killed, to copy its directory');
     await run('cp', '-a', node.directory, places.image);
+    // The snapshot of a disk does not look like a copy. With this file the node would abstain, whatever its peers do.
+    rmSync(new LogPaths(places.image).inode, { force: true });
     const before = absent.map((other) => other.log().length);
     await node.start();
     // An image is known by the start that followed it: whoever shall refuse it must have met that start.
