@@ -229,12 +229,18 @@ interface End extends Interval {
 function endsOf(ledger: Ledger, reader: Reader, send: Send): readonly End[] {
   const copiesAt = (place: Place | null) =>
     queuedCopiesOf(send).filter((copy) => isAt(copy, place));
+  const letters = lettersOf(send, reader);
   const acknowledged = ledger.accountOf(reader, send).deliveries.flatMap((each): End[] => {
     const { acknowledgedMs: untilMs, place } = each;
     if (untilMs === null) return [];
-    return [{ kind: 'acknowledged', copies: copiesAt(place), fromMs: chosenFromMs(each), untilMs }];
+    const fromMs = chosenFromMs(each);
+    // The acknowledgement of a delivery that has died gets an OK, and changes nothing.
+    const hasDied = letters.some(
+      ({ source, storedMs }) => isAt(source, place) && storedMs > fromMs && storedMs <= untilMs,
+    );
+    return hasDied ? [] : [{ kind: 'acknowledged', copies: copiesAt(place), fromMs, untilMs }];
   });
-  const dead = lettersOf(send, reader).map(({ mustHold, source, storedMs }): End => {
+  const dead = letters.map(({ mustHold, source, storedMs }): End => {
     const copies = copiesAt(source);
     const chosen = copies
       .flatMap(({ handOuts }) => handOuts)

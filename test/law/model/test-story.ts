@@ -39,7 +39,7 @@ export class Story {
   /** A try that is stored and gets its OK. */
   store(send: Send, queueOffset: number, brokerGroup = 'broker-a'): Copy {
     this.ledger.tried(send, brokerGroup, null);
-    send.okMs = this.#step();
+    send.okMs = this.step();
     const bornMs = this.ledger.stamp(send, this.#nowMs);
     const copy: Copy = {
       brokerGroup,
@@ -59,11 +59,11 @@ export class Story {
   }
 
   happen(copy: Copy, kind: CopyEvent['kind'], group: string | null = null): void {
-    copy.events.push({ kind, group, atMs: this.#step() });
+    copy.events.push({ kind, group, atMs: this.step() });
   }
 
   deliver(send: Send, copy: Copy) {
-    return this.ledger.received(READER, { ...send, bornMs: copy.bornMs }, copy, this.#step())!;
+    return this.ledger.received(READER, { ...send, bornMs: copy.bornMs }, copy, this.step())!;
   }
 
   consume(send: Send, copy: Copy): void {
@@ -73,7 +73,7 @@ export class Story {
   }
 
   bury(send: Send, source: Copy): void {
-    const letter = { role: 'letter', group: READER.group, source, storedMs: this.#step() } as const;
+    const letter = { role: 'letter', group: READER.group, source, storedMs: this.step() } as const;
     send.copies.push({ ...source, ...letter, events: [] });
   }
 
@@ -82,7 +82,7 @@ export class Story {
     return this.ledger.violations.map(({ kind }) => kind);
   }
 
-  #step(): number {
+  step(): number {
     this.#nowMs += 1_000;
     return this.#nowMs;
   }

@@ -1,7 +1,8 @@
 /**
- * Acknowledge: the consumer group has finished with a message. Repeating it is harmless, since a message that is gone
- * was acknowledged before. An expired delivery can still be acknowledged until the message is redelivered. Each request is
- * proposed at once, so that it joins the next entry.
+ * Acknowledge: the consumer group has finished with a message. A message that is already finished gets an OK, so that a
+ * request can be repeated. The state does not keep how it ended, so a dead letter gets that OK too, and stays.
+ * An expired delivery can still be acknowledged until the message is redelivered. Each request is proposed at once, so
+ * that it joins the next entry.
  *
  * An outcome that the state already shows is not proposed; a majority confirms instead that the state is current.
  */
