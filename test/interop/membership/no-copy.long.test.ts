@@ -4,6 +4,8 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { LAST_RELEASE } from '../../compat/releases.ts';
+import { FeatureOperator } from '../../upgrade/feature-operator.ts';
 import {
   releasedProgram,
   THIS_BUILD,
@@ -56,6 +58,9 @@ test(
       let binFolder = released;
       const cluster = await TestCluster.start({ binFolderOf: () => binFolder });
       owner.after(() => cluster.close());
+      // A broker group that has no level yet is new, and would take the highest of this build.
+      const operator = new FeatureOperator(owner, cluster, aWorkingDirectory(owner), released);
+      await operator.awaitLevelOf(LAST_RELEASE);
       await cluster.converged();
       // Without the third node, a copy would elect nobody, and the feature level stays.
       await cluster.kill('n3');
