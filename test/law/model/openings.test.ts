@@ -55,3 +55,26 @@ test('a forward reset owes a consumed message again only if its own log has rewo
   deepEqual(verdictOf(true, true), []);
   deepEqual([verdictOf(true, false), verdictOf(false, true)], [['unaccounted'], ['unaccounted']]);
 });
+
+// Small world 1014313771.
+test('a reset may name a purged message only within a gap of a fixed queue', () => {
+  const verdictOf = ({ isFixed = true, isEarlierKept = true, isPurged = true }) => {
+    const times = { fromMs: 50_000, untilMs: 50_100, beforeMs: Infinity };
+    const to = [{ queueId: 0, queueOffset: 1 }];
+    const story = new Story([{ kind: 'reset', group: READER.group, topic: TOPIC, ...times, to }]);
+    if (isFixed) story.ledger.fixings.push({ topic: TOPIC, isNew: true, fromMs: 0, untilMs: 0 });
+    const [earlier, named] = ['broker-a', 'broker-b'].map((brokerGroup, queueOffset) => {
+      const send = story.begin();
+      const copy = story.store(send, queueOffset, brokerGroup);
+      send.places.push(copy);
+      story.consume(send, copy);
+      return copy;
+    });
+    if (!isEarlierKept) story.happen(earlier!, 'purge');
+    if (isPurged) story.happen(named!, 'purge');
+    return story.verdictOf((ledger) => judgeMessages(ledger, 0));
+  };
+  deepEqual(verdictOf({}), []);
+  for (const change of [{ isFixed: false }, { isEarlierKept: false }, { isPurged: false }])
+    deepEqual(verdictOf(change), ['unaccounted']);
+});

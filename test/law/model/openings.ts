@@ -111,21 +111,22 @@ function isDuring({ fromMs, untilMs }: Interval, { atMs }: CopyEvent): boolean {
  * A fixed queue has a gap when one broker group has removed its span, and another still has an earlier one. Any queue has
  * one after a message that retention has carried forward.
  */
-function isInGap({ sends }: Ledger, reset: Reset, send: Send, place: Place): boolean {
+function isInGap(ledger: Ledger, reset: Reset, send: Send, place: Place): boolean {
   const isRewound = (copy: Copy) => rewindsOf(copy, reset).length > 0;
   // A failover may have undone a removal.
   const isLeft = (copy: Copy) => removalOf(copy, reset.fromMs) === undefined || isRewound(copy);
   const own = keptCopiesOf(send);
+  const isFixed = ledger.fixingOf(send.topic, reset.fromMs, reset.untilMs) !== undefined;
   const isEarlier = (other: Place) =>
     other.queueId === place.queueId && other.queueOffset < place.queueOffset;
   // For a converted topic, the answer names only the broker group of the last span. The log shows the other spans.
-  return sends.some((other) => {
+  return ledger.sends.some((other) => {
     if (other.topic !== send.topic) return false;
     const isReached = other.places.some((at) => isEarlier(at) && isReachedBy(reset, at));
     return keptCopiesOf(other).some(
       (copy) =>
-        // A reset can also name an offset within the gap behind a carried message.
-        (isReached || (isEarlier(copy) && (isRewound(copy) || copy.isCarried))) &&
+        // A reset can also name an offset within the gap.
+        (isReached || (isEarlier(copy) && (isFixed || isRewound(copy) || copy.isCarried))) &&
         isLeft(copy) &&
         (copy.isCarried || own.every(({ brokerGroup }) => brokerGroup !== copy.brokerGroup)),
     );
