@@ -8,7 +8,11 @@ import { viewOf } from '../../src/base/bytes.ts';
 import { intBelow } from '../../src/base/random-source.ts';
 import { BrokerError, type BrokerGateway } from '../../src/broker/common/broker-api.ts';
 import { recordPlaceAt } from '../../src/protocol/log/records.ts';
-import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
+import { addresseeOf } from '../../src/protocol/message/addressee.ts';
+import {
+  decodeMessageRecord,
+  type StoredMessage,
+} from '../../src/protocol/message/message-record.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../src/protocol/security/access.ts';
 import { decodeCommandRecord } from '../../src/store/state/features/commands.ts';
@@ -89,11 +93,19 @@ class Rules {
     return hidden.map(({ secret }) => `received ${secret}`);
   }
 
-  breachesOfMessage({ topic, body }: { topic: string; body: Uint8Array }): readonly string[] {
+  /** A member may give back its own copy. A replay stores that in the consumed topic, for the member's group alone. */
+  #mayStore(message: StoredMessage): boolean {
+    const group = addresseeOf(message);
+    if (group === null) return this.onTopic(message.topic, 'pub');
+    return this.has('group', group, 'sub') && this.onTopic(message.topic, 'sub');
+  }
+
+  breachesOfMessage(message: StoredMessage): readonly string[] {
+    const { topic, body } = message;
     const [found] = this.secretsIn(textOf(body));
     if (found?.homes.includes(topic) === true) return [];
     return [
-      ...(this.onTopic(topic, 'pub') ? [] : [`stored in ${topic}`]),
+      ...(this.#mayStore(message) ? [] : [`stored in ${topic}`]),
       ...(found?.isReadable === false ? [`copied ${found.secret}`] : []),
     ];
   }
