@@ -24,7 +24,7 @@ import {
   U31_MAX,
 } from '../../../src/rpc/http2/frames.ts';
 import { encodeFields } from '../../../src/rpc/http2/hpack.ts';
-import { STRANGERS_MAX, UNSENT_BYTES_MAX } from '../../../src/rpc/http2/limits.ts';
+import { STRANGERS_MAX } from '../../../src/rpc/http2/limits.ts';
 import { TURN_INPUT_BYTES } from '../../../src/rpc/http2-sockets.ts';
 import { RawClient } from '../../grpc/raw-client.ts';
 import * as wire from '../../http2/wire.ts';
@@ -195,6 +195,30 @@ suite('abuses of HTTP/2', { timeout: 270_000 }, () => {
     t.diagnostic(`before: ${summaryOf(quietMs)}; during: ${summaryOf(abusedMs)}; ${peak} MiB`);
   }
 
+  // First, because it needs the most memory, and the broker does not give back all that other abuses took.
+  test('answers that are never read hold a bounded memory, and their polls are refused', async (t) => {
+    const { path, requestSerialize } = METHODS['pullMessage']!;
+    const request = requestSerialize(pollRequest('large', 'slow'));
+    const pull = (id: number) => call(id, path, request, SIGNED);
+    await besideGoodClient(t, async () => {
+      const windowless = abuser(wire.GREETING, NO_WINDOW);
+      const wide = [wire.settings([SETTING.initialWindowSize, U31_MAX]), wire.widen(0, 2 ** 30)];
+      const deaf = abuser(wire.GREETING, ...wide);
+      deaf.socket.pause();
+      // The answers to either connection alone would exceed the bound.
+      const count = Math.ceil(MEMORY_BYTES_MAX / LARGE_BYTES);
+      for (let id = 1; id < 2 * count; id += 2) {
+        for (const { socket } of [deaf, windowless]) socket.write(pull(id));
+        await waitFor(
+          'the answer',
+          async () => windowless.heard.stream(id).fields[':status'] ?? null,
+        );
+      }
+      match(await windowless.statusOf(2 * count - 1), /^8 The client has not read/);
+      equal(windowless.heard.goAway, null);
+    });
+  });
+
   for (const [what, make] of Object.entries(CLOSING_ABUSES)) {
     test(`${what}: the connection is closed`, (t) => {
       const [bytes, why] = make();
@@ -246,28 +270,6 @@ suite('abuses of HTTP/2', { timeout: 270_000 }, () => {
       await oldest.closed;
       match(oldest.heard.goAway?.why ?? '', /too many connections/);
     }));
-
-  test('answers that are never read hold a bounded memory, and their polls are refused', async (t) => {
-    const { path, requestSerialize } = METHODS['pullMessage']!;
-    const request = requestSerialize(pollRequest('large', 'slow'));
-    const pull = (id: number) => call(id, path, request, SIGNED);
-    await besideGoodClient(t, async () => {
-      const windowless = abuser(wire.GREETING, NO_WINDOW);
-      const wide = [wire.settings([SETTING.initialWindowSize, U31_MAX]), wire.widen(0, 2 ** 30)];
-      const deaf = abuser(wire.GREETING, ...wide);
-      deaf.socket.pause();
-      const count = 3 * Math.ceil(UNSENT_BYTES_MAX / LARGE_BYTES);
-      for (let id = 1; id < 2 * count; id += 2) {
-        for (const { socket } of [deaf, windowless]) socket.write(pull(id));
-        await waitFor(
-          'the answer',
-          async () => windowless.heard.stream(id).fields[':status'] ?? null,
-        );
-      }
-      match(await windowless.statusOf(2 * count - 1), /^8 The client has not read/);
-      equal(windowless.heard.goAway, null);
-    });
-  });
 
   test('a guess at a secret in a call that never ends is in the audit trail', async () => {
     const guess = Object.entries(signedHeaders({ ...APP, secret: 'a guess' }, 0));
