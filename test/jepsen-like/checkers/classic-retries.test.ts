@@ -33,3 +33,20 @@ test('the Java client: the copies are of different tries, and a node had just en
   const others = [{ topic: 'keyed-grpc' }, { bornMs: 0 }, { endedAtMs: 0 }, { endedAtMs: 200_000 }];
   deepEqual(others.map(isExcused), [false, false, false, false]);
 });
+
+test('the Java client: a cut between the sites excuses only tries that went through different nodes', () => {
+  const isExcused = ({ entryNode = '/near', beginMs = 95_000, endMs = 99_000 }) => {
+    const topic = 'keyed-classic';
+    const action = { verb: 'send', topic, producer: 'k', messages: [], receipts: [] } as const;
+    const [sent] = [operation(action, { from: 100_000 })].filter(isVerb('send'));
+    const copies = [
+      stored('a', 0, { entryNode: '/far' })[0]!,
+      stored('a', 1, { entryNode, bornMs: 1 })[0]!,
+    ];
+    const cut = { row: 'sites', kind: 'linkCut', targets: [], skipped: null, note: '' };
+    return areRetriesInDoubt(sent!, copies, evidence({ faults: [{ ...cut, beginMs, endMs }] }));
+  };
+  deepEqual(isExcused({}), true);
+  const others = [{ entryNode: '/far' }, { beginMs: 0, endMs: 4_000 }];
+  deepEqual(others.map(isExcused), [false, false]);
+});

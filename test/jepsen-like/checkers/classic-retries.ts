@@ -14,7 +14,10 @@ export function areRetriesInDoubt(
   { faults, nodes }: Evidence,
 ): boolean {
   const isOnePerTry = new Set(copies.map(({ bornMs }) => bornMs)).size === copies.length;
+  // A cut link stops no node. It only keeps the node of one try from telling the other what became of it.
+  const isOnePerNode = new Set(copies.map(({ entryNode }) => entryNode)).size === copies.length;
   const troubles = [
+    ...faults.filter(({ kind }) => kind === 'linkCut' && isOnePerNode),
     ...faults.filter(({ skipped, targets }) => skipped === null && targets.length > 0),
     ...nodes.flatMap(({ kind, atMs }) => (kind === 'ended' ? { beginMs: atMs, endMs: atMs } : [])),
   ];

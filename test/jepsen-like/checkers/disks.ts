@@ -34,7 +34,7 @@ function nameOf({
   topic,
   queueId,
   queueOffset,
-}: Omit<StoredPlace, 'bornMs' | 'id' | 'node' | 'physicalOffset' | 'bodyCrc'>) {
+}: Pick<StoredPlace, 'topic' | 'queueId' | 'queueOffset'>) {
   return `${topic} ${queueId}@${queueOffset}`;
 }
 

@@ -143,6 +143,7 @@ export function stored(id: string, offset: number, more: Partial<StoredPlace> = 
     id,
     physicalOffset: 1_000 + offset,
     bornMs: 0,
+    entryNode: '',
     bodyCrc: 7,
     ...more,
   }));

@@ -11,6 +11,11 @@
 import { crc32 } from '../../../src/base/crc32.ts';
 import { CorruptionError } from '../../../src/base/errors.ts';
 import { advance, LogIndex, QueueOffset } from '../../../src/base/units.ts';
+import {
+  entryGroupOf,
+  entryNodeIn,
+  nodeMarkOf,
+} from '../../../src/broker/common/message-identity.ts';
 import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import { messageIdOf, SYS_FLAG } from '../../../src/protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
@@ -23,6 +28,9 @@ import { singly } from '../../../src/store/state/tables/consumers/formats.ts';
 import type { FirstAttempts, ReplicaLog, StoredPlace } from '../history/evidence.ts';
 import { FLOOD_TOPIC } from '../nemesis/overload.ts';
 import { readBody } from '../workloads/body.ts';
+
+/** A node adds a character to its mark when it stores a repeat. */
+const NODE_MARK_LENGTH = entryNodeIn(nodeMarkOf('')).length;
 
 /** An entry in so many has its digest written down. */
 const DIGEST_PERIOD = 100;
@@ -89,6 +97,7 @@ function onEntry({ header, body }: WalkedEntry): 'goOn' {
         id,
         physicalOffset: advance(physicalOffset, ENTRY_HEADER_SIZE_BYTES + at),
         bornMs: message.bornTimestampMs,
+        entryNode: entryNodeIn(entryGroupOf(message)).slice(0, NODE_MARK_LENGTH),
         bodyCrc: crc32(message.body),
       };
       const name = `${topic}/${queueId}/${queueOffset}`;

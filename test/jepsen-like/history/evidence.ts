@@ -105,6 +105,8 @@ export interface StoredPlace {
   readonly id: string;
   /** A classic client gives each try its own. */
   readonly bornMs: number;
+  /** The mark of the node that took it from a classic client; else empty. */
+  readonly entryNode: string;
   readonly bodyCrc: number | null;
 }
 
