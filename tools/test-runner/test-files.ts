@@ -42,8 +42,15 @@ function textOf(path: string): string {
 }
 
 export function findTestFiles(): readonly TestFile[] {
+  // Running jobs create and remove their own folders in `dist`, which would make a walk of all of it fail.
+  const roots = readdirSync('dist', { withFileTypes: true }).filter(
+    (each) => each.isDirectory() && existsSync(each.name),
+  );
+  const namesIn = (root: string) =>
+    readdirSync(join('dist', root), { recursive: true, encoding: 'utf8' });
   return (
-    readdirSync('dist', { recursive: true, encoding: 'utf8' })
+    roots
+      .flatMap((root) => namesIn(root.name).map((name) => join(root.name, name)))
       // A deleted source leaves its compiled file behind.
       .filter((name) => name.endsWith('.test.js') && existsSync(name.replace(/\.js$/, '.ts')))
       .map((name) => join('dist', name))
