@@ -25,9 +25,12 @@ export async function openTwoNodes(
   const living = new Map<NodeId, SentReceipts>();
   /** They answer nothing, not even that they are gone. */
   const silent = new Set<NodeId>();
+  const roundTripsMs = new Map<NodeId, number>();
+  const pause = (ms: number) => new Promise<void>((resolve) => clock.setTimer(ms, resolve));
   const ask = async <R extends BrokerRequest>(node: NodeId, request: R) => {
     if (request.kind !== 'receiptHeard') throw new Error(`${request.kind} is not expected`);
-    if (silent.has(node)) await new Promise<void>((resolve) => clock.setTimer(1_000, resolve));
+    if (silent.has(node)) await pause(1_000);
+    else if (roundTripsMs.has(node)) await pause(roundTripsMs.get(node)!);
     const answer = silent.has(node) ? null : await living.get(node)?.answer(request);
     return (answer ?? null) as AnswerTo<R> | null;
   };
@@ -45,7 +48,11 @@ export async function openTwoNodes(
     const portNumber = Number(port.address.split(':')[1]);
     const connect = () => fixture.connect(portNumber);
     const [die, fallSilent] = [() => living.delete(id), () => silent.add(id)];
-    return { connect, client: await connect(), die, fallSilent, portNumber, told };
+    const answerIn = (ms: number) => {
+      silent.delete(id);
+      roundTripsMs.set(id, ms);
+    };
+    return { answerIn, connect, client: await connect(), die, fallSilent, portNumber, told };
   };
   const fieldsOf = (queueId: number, properties: Properties) => {
     const f = properties['TRAN_MSG'] === 'true' ? HALF : 0;

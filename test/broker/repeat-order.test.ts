@@ -42,7 +42,20 @@ async function openScene(t: TestContext) {
     const second = await open(scene.b.portNumber, first.localPort);
     return [new ClassicClient(first), new ClassicClient(second)] as const;
   };
-  return { ...scene, write, pipeline, connectTwins };
+  /** Lets time pass, a millisecond at a time, until the send has its OK. */
+  const sendInTime = async (client: ClassicClient, name: string) => {
+    const timers = t.mock.method(clock, 'setTimer');
+    let isOpen = true;
+    const sending = pipeline(client, [name]).finally(() => {
+      isOpen = false;
+    });
+    const waitsMs: unknown[] = [CLASSIC_REPEATS.checkMs, CLASSIC_REPEATS.hurriedCheckMs];
+    while (!timers.mock.calls.some(({ arguments: [ms] }) => waitsMs.includes(ms))) await settled();
+    timers.mock.restore();
+    while (isOpen) await clock.advanceSettling(1);
+    await sending;
+  };
+  return { ...scene, write, pipeline, connectTwins, sendInTime };
 }
 
 type Scene = Awaited<ReturnType<typeof openScene>>;
@@ -130,6 +143,32 @@ test('a silent node holds up a queue for 200 ms, and then for less', async (t) =
     await sending;
   }
   equal((await bodiesOf(0)).join(''), 'xyx1y2');
+});
+
+const DISTANT_MS = 3 * CLASSIC_REPEATS.hurriedCheckMs;
+
+test('a silent node does not shorten the wait for a distant one', async (t) => {
+  const { a, b, bodiesOf, pipeline, sendInTime, sendTimingOut } = await openScene(t);
+  await pipeline(a.client, ['x']);
+  await sendTimingOut(b.client, { UNIQ_KEY: 'pay' });
+  a.fallSilent();
+  b.answerIn(DISTANT_MS);
+  await sendInTime(b.client, 'x');
+  await sendInTime(a.client, 'pay');
+  deepEqual(await bodiesOf(0), ['x', 'pay', 'x']);
+});
+
+test('a distant node that answers again gets the full wait', async (t) => {
+  const { a, b, bodiesOf, clock, pipeline, sendInTime, sendTimingOut } = await openScene(t);
+  await pipeline(a.client, ['x', 'y']);
+  await sendTimingOut(a.client, { UNIQ_KEY: 'pay' });
+  a.fallSilent();
+  await sendInTime(b.client, 'x');
+  a.answerIn(DISTANT_MS);
+  await sendInTime(b.client, 'y');
+  await clock.advanceSettling(DISTANT_MS);
+  await sendInTime(b.client, 'pay');
+  deepEqual(await bodiesOf(0), ['x', 'y', 'pay', 'x', 'y']);
 });
 
 test('a node that answers the leader late tells a retry from a repeat by itself', async (t) => {

@@ -52,9 +52,10 @@ export const CLASSIC_REPEATS = {
   latestSendsMax: 2 ** 16,
   /** How long a queue waits at the leader for the fate of a first answer. */
   checkMs: 200,
-  /** The shorter wait that applies for `hurriedMs` after such a wait was in vain. */
+  /** The shorter wait for a node that has let that time pass. It applies until the node answers, or for `hurriedMs`. */
   hurriedCheckMs: 20,
   hurriedMs: 5_000,
+  silentNodesMax: 256,
 } as const;
 
 /** Bounds of the leader's appends to its queues. */

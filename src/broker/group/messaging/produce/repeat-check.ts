@@ -5,6 +5,7 @@
  * The check can only make the leader store. The producer's node alone gives a receipt to a retry, and asks again before it
  * does (front/classic/repeated-sends.ts).
  */
+import { LruCache } from '../../../../base/lru-cache.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import { nameOfFirstSend, tellerOf, toldKeyOf } from '../../../common/first-sends.ts';
 import type { ReceiptHeard } from '../../../common/front-requests.ts';
@@ -22,8 +23,8 @@ export type RepeatCheckOptions = Pick<
 
 export class RepeatCheck {
   readonly #options: RepeatCheckOptions;
-  /** Monotonic time of the last timeout. */
-  #timedOutAtMs = Number.NEGATIVE_INFINITY;
+  /** Monotonic time at which a full wait was in vain, by the node that took the send. Its next answer removes it. */
+  readonly #silentAtMs = new LruCache<string, number>(LIMITS.silentNodesMax);
 
   constructor(options: RepeatCheckOptions) {
     this.#options = options;
@@ -65,7 +66,7 @@ export class RepeatCheck {
     const duplicate = { ...first, messageId, physicalOffset };
     const claimedFrom = tellerOf(duplicate, groupId);
     if (claimedFrom === null) return Promise.resolve(false);
-    return this.#ask(claimedFrom, {
+    return this.#ask(claimedFrom, entryNodeIn(first.entryGroup ?? ''), {
       kind: 'receiptHeard',
       physicalOffset: toldKeyOf(duplicate, groupId, claimedFrom),
       isDryRun: true,
@@ -74,13 +75,18 @@ export class RepeatCheck {
     });
   }
 
-  /** The sends of a queue are checked one after the other, so a silent node must not hold up each of them. */
-  #ask(brokerGroup: string, request: ReceiptHeard): Promise<boolean | null> {
+  /**
+   * The sends of a queue are checked one after the other, so a silent node must not hold up each of them. Only that node
+   * gets the short wait: a distant node would miss it, and the retries of its sends would be stored twice.
+   */
+  #ask(brokerGroup: string, entryNode: string, request: ReceiptHeard): Promise<boolean | null> {
     const { askFront, brokerGroups, clock, groupId } = this.#options;
-    const isHurried = clock.monotonicMs() - this.#timedOutAtMs < LIMITS.hurriedMs;
+    const node = brokerGroup + entryNode;
+    const silentAtMs = this.#silentAtMs.get(node) ?? Number.NEGATIVE_INFINITY;
+    const isHurried = clock.monotonicMs() - silentAtMs < LIMITS.hurriedMs;
     return new Promise((resolve, reject) => {
       const timer = clock.setTimer(isHurried ? LIMITS.hurriedCheckMs : LIMITS.checkMs, () => {
-        this.#timedOutAtMs = clock.monotonicMs();
+        if (!isHurried) this.#silentAtMs.set(node, clock.monotonicMs());
         resolve(null);
       });
       const asked =
@@ -90,7 +96,10 @@ export class RepeatCheck {
       asked
         .finally(() => timer.cancel())
         .then(
-          ({ isUnanswered }) => resolve(isUnanswered ?? null),
+          ({ isUnanswered }) => {
+            if (isUnanswered !== undefined) this.#silentAtMs.delete(node);
+            resolve(isUnanswered ?? null);
+          },
           (error) => (error instanceof BrokerError ? resolve(null) : reject(error)),
         );
     });
