@@ -48,7 +48,7 @@ export const topic = {
       /** Priority of all messages in this queue; absent if they have none. */
       priority: field(4, optional(u32)),
       fixed: field(5, fixedRow),
-      /** Present after a failover, which makes the offsets jump. */
+      /** Present if the offsets can have gaps: after a site failover, or between carried messages. */
       messageCount: field(6, optional(u64)),
     }),
   ),

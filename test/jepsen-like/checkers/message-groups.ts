@@ -1,6 +1,7 @@
 /** A message with a message group is given to consumers when somebody has begun to acknowledge the one before it. */
 import type { Evidence } from '../history/evidence.ts';
-import { keptFrom, Sightings } from './sightings.ts';
+import { Removals } from './removals.ts';
+import { Sightings } from './sightings.ts';
 import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
 
 export function checkMessageGroups(evidence: Evidence): Verdict {
@@ -8,7 +9,7 @@ export function checkMessageGroups(evidence: Evidence): Verdict {
   const groupOf = groupsOf(sightings);
   const offsetsOf = offsetsByGroup(sightings, groupOf);
   const askedAtMs = askedTimes(sightings);
-  const isRemoved = removedBeforeStart(sightings, keptFrom(evidence));
+  const removals = new Removals(evidence, sightings);
   const anomalies: Anomaly[] = [];
   let deliveries = 0;
   let afterRemoved = 0;
@@ -23,7 +24,7 @@ export function checkMessageGroups(evidence: Evidence): Verdict {
       if (before === undefined) continue;
       const place = `${group} ${topic} ${queueId}@${before}`;
       if ((askedAtMs.get(place) ?? Number.POSITIVE_INFINITY) < endMs) continue;
-      if (isRemoved(group, `${topic} ${queueId}`, before)) {
+      if (removals.isRemovedFor(group, topic, { queueId, queueOffset: before })) {
         afterRemoved++;
         continue;
       }
@@ -32,31 +33,6 @@ export function checkMessageGroups(evidence: Evidence): Verdict {
     }
   }
   return verdictOf('message groups', anomalies, { deliveries, afterRemoved });
-}
-
-/**
- * Nobody can acknowledge a message that retention removed before the consumer group began. Its receipt must lie
- * before the log start, and the group must have been given neither it nor an earlier message of its queue.
- */
-function removedBeforeStart(
-  { receives, sends }: Sightings,
-  keptFromOffset: number,
-): (group: string, queue: string, queueOffset: number) => boolean {
-  const removed = new Set<string>();
-  for (const { action } of sends) {
-    for (const { queueId, queueOffset, physicalOffset } of action.receipts) {
-      if (physicalOffset < keptFromOffset) removed.add(`${action.topic} ${queueId}@${queueOffset}`);
-    }
-  }
-  const lowest = new Map<string, number>();
-  for (const { action } of receives) {
-    for (const { queueId, queueOffset } of action.deliveries) {
-      const key = `${action.group} ${action.topic} ${queueId}`;
-      lowest.set(key, Math.min(queueOffset, lowest.get(key) ?? queueOffset));
-    }
-  }
-  return (group, queue, queueOffset) =>
-    removed.has(`${queue}@${queueOffset}`) && queueOffset < (lowest.get(`${group} ${queue}`) ?? 0);
 }
 
 function groupsOf({ sends }: Sightings): ReadonlyMap<string, string> {

@@ -1,11 +1,14 @@
 /** Order: of sends, of deliveries, of each producer's messages in each queue; and no delivery after its acknowledgement. */
 import type { Evidence } from '../history/evidence.ts';
-import type { OperationOf } from '../history/operation.ts';
+import type { OperationOf, Place } from '../history/operation.ts';
 import { RECEIVE_BATCH } from '../limits.ts';
+import { Removals } from './removals.ts';
 import { type Given, type Poll, Repeats } from './repeats.ts';
 import { replayAcknowledgements } from './replay.ts';
 import { Sightings } from './sightings.ts';
 import { type Anomaly, type Verdict, verdictOf } from './verdict.ts';
+
+type IsRemoved = (place: Place) => boolean;
 
 export function checkSequence(evidence: Evidence): Verdict {
   const sightings = Sightings.of(evidence);
@@ -79,14 +82,11 @@ function producerOrder({ placesOf, sendings }: Sightings): readonly Anomaly[] {
 }
 
 /** First deliveries of one queue to one group go up without a gap. */
-function pollOrder(
-  evidence: Evidence,
-  { receives }: Sightings,
-  repeats: Repeats,
-): readonly Anomaly[] {
+function pollOrder(evidence: Evidence, sightings: Sightings, repeats: Repeats): readonly Anomaly[] {
   const anomalies: Anomaly[] = [];
+  const removals = new Removals(evidence, sightings);
   const groups = new Map<string, OperationOf<'receive'>[]>();
-  for (const receive of receives) {
+  for (const receive of sightings.receives) {
     // There the order is that of message groups, and messages of a queue overtake each other.
     if (receive.workload === 'message-groups') continue;
     // Its polls overlap, and the history has only the calls of its handlers.
@@ -101,13 +101,24 @@ function pollOrder(
         outcome !== 'ok' &&
         `${action.group} ${action.topic}` === group,
     ).length;
-    anomalies.push(...orderWithin(repeats, group, polls), ...orderBetween(repeats, group, polls));
-    anomalies.push(...skipped(group, polls, openPolls));
+    const { action } = polls[0]!;
+    const isRemoved: IsRemoved = (place) =>
+      removals.isRemovedFor(action.group, action.topic, place);
+    anomalies.push(
+      ...orderWithin(repeats, group, polls, isRemoved),
+      ...orderBetween(repeats, group, polls),
+      ...skipped(group, polls, openPolls, isRemoved),
+    );
   }
   return anomalies;
 }
 
-function orderWithin(repeats: Repeats, group: string, polls: readonly Poll[]): readonly Anomaly[] {
+function orderWithin(
+  repeats: Repeats,
+  group: string,
+  polls: readonly Poll[],
+  isRemoved: IsRemoved,
+): readonly Anomaly[] {
   const anomalies: Anomaly[] = [];
   for (const poll of polls) {
     const last = new Map<number, Given>();
@@ -115,7 +126,7 @@ function orderWithin(repeats: Repeats, group: string, polls: readonly Poll[]): r
       const { queueId, queueOffset, attempt } = given;
       if (attempt !== 1 || queueOffset < 0) continue;
       const before = last.get(queueId);
-      const isGap = before !== undefined && queueOffset !== before.queueOffset + 1;
+      const isGap = before !== undefined && queueOffset !== offsetAfter(before, isRemoved);
       // Repeats come before new messages.
       if (isGap && !repeats.explains(poll, before)) {
         const kind = queueOffset > before.queueOffset ? 'int-poll-skip' : 'int-nonmonotonic-poll';
@@ -126,6 +137,12 @@ function orderWithin(repeats: Repeats, group: string, polls: readonly Poll[]): r
     }
   }
   return anomalies;
+}
+
+function offsetAfter({ queueId, queueOffset }: Place, isRemoved: IsRemoved): number {
+  let next = queueOffset + 1;
+  while (isRemoved({ queueId, queueOffset: next })) next++;
+  return next;
 }
 
 /** Only polls that did not overlap say anything about each other. */
@@ -163,6 +180,7 @@ function skipped(
   group: string,
   polls: readonly OperationOf<'receive'>[],
   openPolls: number,
+  isRemoved: IsRemoved,
 ): readonly Anomaly[] {
   const seen = new Map<number, Set<number>>();
   for (const { action } of polls) {
@@ -175,7 +193,7 @@ function skipped(
     const first = offsets.has(0) ? 0 : Math.min(...offsets);
     const count = Math.max(...offsets) - first + 1;
     return Array.from({ length: count }, (_, i) => first + i)
-      .filter((offset) => !offsets.has(offset))
+      .filter((queueOffset) => !offsets.has(queueOffset) && !isRemoved({ queueId, queueOffset }))
       .map((offset) => `${queueId}@${offset}`);
   });
   if (holes.length <= openPolls * RECEIVE_BATCH) return [];

@@ -96,6 +96,8 @@ export type Action =
             readonly queueId: number;
             readonly minOffset: number;
             readonly nextOffset: number;
+            /** Present if the queue can have gaps. */
+            readonly messageCount?: number | undefined;
           }[]
         | null;
     };

@@ -1,6 +1,6 @@
 /**
  * The end of a run: with everything healed, each topic is read by a fresh group until the reader has
- * seen every offset that the topic says it has. Without this nobody could tell a late message from a lost one.
+ * seen every message that the topic says it has. Without this nobody could tell a late message from a lost one.
  */
 import { Bookkeeper } from './client.ts';
 import type { Workload, WorkloadContext } from './workload.ts';
@@ -45,8 +45,10 @@ async function drain(
       const queues = await client.topicDescribe(topic);
       if (queues === null) continue;
       missing = 0;
-      for (const { queueId, minOffset, nextOffset } of queues) {
-        for (let at = minOffset; at < nextOffset; at++) if (!seen.get(queueId)?.has(at)) missing++;
+      for (const { queueId, minOffset, nextOffset, messageCount } of queues) {
+        const isStored = (offset: number) => offset >= minOffset && offset < nextOffset;
+        const seenCount = [...(seen.get(queueId) ?? [])].filter(isStored).length;
+        missing += Math.max(0, (messageCount ?? nextOffset - minOffset) - seenCount);
       }
       if (missing === 0) return [];
     }
